@@ -196,7 +196,7 @@ class HouseTest {
                 "codec.dht",
                 "codec.metainfo",
                 "codec.wire");
-        may("verticles.demo", "verticles.client", "codec.base", "codec.wire");
+        may("verticles.demo", "verticles.client", "verticles.config", "codec.base", "codec.wire");
         // The command line also fetches and seeds without a cluster, and its doctor measures as a node would.
         may("verticles.cli", "verticles.piecefetcher", "verticles.pieceserver", "verticles.inferencestage");
         may("verticles.cli", "verticles.fileserver", "verticles.push");
@@ -241,7 +241,7 @@ class HouseTest {
                 "verticles.cli");
         may("bench.report");
         may("bench.scale", "bench.report", "codec.swarm.world");
-        may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli");
+        may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
         may(
                 "bench.gpu",

@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.report.FatJar;
 import shoal.verticles.cli.Relaunch;
+import shoal.verticles.config.ShippedProfile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -79,6 +80,8 @@ final class Swarm implements AutoCloseable {
             log = home.resolve("log");
             List<String> command = program("-Xmx1g");
             command.addAll(arguments);
+            command.addAll(List.of(
+                    "--config", ShippedProfile.write(arguments.getFirst(), home).toString()));
             command.addAll(List.of("--events", "--exit-with-stdin", "--port", "0", "--cluster", cluster));
             process = new ProcessBuilder(command)
                     .directory(home.toFile())
@@ -219,7 +222,6 @@ final class Swarm implements AutoCloseable {
                             "node",
                             "--bootstrap",
                             bootstrap,
-                            "--enable-torrent",
                             "--threads",
                             String.valueOf(threads),
                             "--set",

@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +13,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.demo.Demo;
@@ -20,11 +22,13 @@ import shoal.verticles.store.ModelSplitter;
 /** The whole path on one machine. */
 @Command(
         name = "demo",
-        description = "Start a swarm of processes on this machine, and let it tell a story.",
+        description = "Start a swarm of processes on this machine, and let it tell a story or answer a question.",
         mixinStandardHelpOptions = true)
 final class DemoCommand implements Callable<Integer> {
     private static final int MAX_NODES = 32;
     private static final int DEFAULT_NODES = 4;
+    private static final String STORY = "Once upon a time";
+    private static final String QUESTION = "How do bees make honey?";
 
     @Option(
             names = "--nodes",
@@ -44,11 +48,10 @@ final class DemoCommand implements Callable<Integer> {
 
     @Option(
             names = "--prompt",
-            defaultValue = "Once upon a time",
             paramLabel = "TEXT",
-            description = "How the story begins (default: ${DEFAULT-VALUE}).")
-    @SuppressWarnings("NullAway.Init")
-    private String prompt;
+            description = "The text to go on with (default: " + STORY + "; a --model with a chat template is asked: "
+                    + QUESTION + ").")
+    private @Nullable String prompt;
 
     @Option(
             names = "--tokens",
@@ -87,13 +90,36 @@ final class DemoCommand implements Callable<Integer> {
         if (kill && nodes == 1) {
             throw new ProfileException("--kill needs at least 2 nodes: somebody must take over.");
         }
-        if (model != null) {
-            LocalModel.open(model, null, 1).close();
-        }
+
         return Demo.run(
                 new Demo.Options(
-                        nodes, shards, model, prompt, tokens, samplingOptions.sampling(false), kill, keep, json),
+                        nodes, shards, model, prompt(model), tokens, samplingOptions.sampling(false), kill, keep, json),
                 new Program());
+    }
+
+    /** Chooses the prompt. Opening the model also refuses a file that cannot run, before any process starts. */
+    private Demo.Prompt prompt(@Nullable Path file) throws IOException {
+        if (file != null) {
+            try (LocalModel local = LocalModel.open(file, KernelSettings.CPU, 1)) {
+                if (prompt == null && local.header().text("tokenizer.chat_template") != null) {
+                    return new Demo.Prompt(question(local), "> " + QUESTION + "\n\n");
+                }
+            }
+        }
+        String text = prompt == null ? STORY : prompt;
+        return new Demo.Prompt(text, text);
+    }
+
+    /** Renders the question. A begin-of-text token that the template writes is cut off where the tokenizer would add a second one. */
+    private static String question(LocalModel local) {
+        String text = ChatPrompt.of(local.header(), null).text(List.of(ChatPrompt.message("user", QUESTION)));
+        Tokenizer tokenizer = local.generator().tokenizer();
+        int[] ids = tokenizer.encode(text, true, true);
+        int begin = tokenizer.beginOfText();
+        boolean beginsTwice = ids.length > 1 && ids[0] == begin && ids[1] == begin;
+        return beginsTwice
+                ? text.substring(new String(tokenizer.bytes(begin, true), StandardCharsets.UTF_8).length())
+                : text;
     }
 
     private static void requireRange(String option, int value, int max) {
@@ -143,7 +169,7 @@ final class DemoCommand implements Callable<Integer> {
 
         @Override
         public Demo.Reference generate(Path model, String prompt, int tokens, Sampling sampling) throws IOException {
-            try (LocalModel local = LocalModel.open(model, null, 1)) {
+            try (LocalModel local = LocalModel.open(model, KernelSettings.CPU, 1)) {
                 var generation = local.generator().generate(prompt, tokens, sampling, _ -> {});
                 return new Demo.Reference(generation.tokens(), generation.text());
             }

@@ -26,6 +26,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.config.ShippedProfile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -54,6 +55,7 @@ public final class Demo {
     private volatile @Nullable Victim victim;
     private volatile boolean talking;
     private int pieces;
+    private volatile int expectedTokens;
     private volatile boolean ending;
 
     /** A stage that was killed in the middle of the answer. */
@@ -69,12 +71,20 @@ public final class Demo {
         }
     }
 
+    /**
+     * What the model is asked.
+     *
+     * @param text what the model continues; for a question, the output of the chat template
+     * @param shown what the screen shows before the answer
+     */
+    public record Prompt(String text, String shown) {}
+
     /** What the user asked for. */
     public record Options(
             int nodes,
             int shards,
             @Nullable Path model,
-            String prompt,
+            Prompt prompt,
             int tokens,
             Sampling sampling,
             boolean kill,
@@ -146,13 +156,7 @@ public final class Demo {
                 "Shoal: %s in %d shards on %d nodes, %d processes in all",
                 model.getFileName(), options.shards(), options.nodes(), options.nodes() + 2));
         await(splitting, START_SECONDS, "the model was not split", null);
-        Child rendezvous = start(
-                "rendezvous",
-                "rendezvous",
-                "--set",
-                "store.seedDirectory=" + seeds,
-                "--set",
-                "upload.bytesPerSecond=0");
+        Child rendezvous = start("rendezvous", "rendezvous", "--seed-dir", seeds.toString());
         Endpoint bootstrap = endpoint(awaitReady(rendezvous));
         var nodes = new ArrayList<Child>();
         Child coordinator = start(
@@ -163,14 +167,13 @@ public final class Demo {
                 "--set",
                 "coordinator.nodes=" + options.nodes(),
                 "--set",
-                "coordinator.activations=f32",
-                "--set",
                 "api.port=0");
         for (int i = 0; i < options.nodes(); i++) {
-            nodes.add(start("node-" + (i + 1), "node", "--bootstrap", bootstrap.toString(), "--enable-torrent"));
+            // The demo compares bits, and only the kernels of the CPU add in the same order everywhere.
+            nodes.add(start("node-" + (i + 1), "node", "--bootstrap", bootstrap.toString(), "--device", "cpu"));
         }
-        var reference =
-                inBackground(() -> tools.generate(model, options.prompt(), options.tokens(), options.sampling()));
+        var reference = inBackground(
+                () -> tools.generate(model, options.prompt().text(), options.tokens(), options.sampling()));
         reference.whenComplete((_, failure) -> {
             if (failure != null) {
                 firstDeath.completeExceptionally(failure); // what one process refuses, the swarm need not be asked
@@ -181,19 +184,20 @@ public final class Demo {
         }
         JsonNode coordinatorReady = awaitReady(coordinator);
         await(swarmReady, READY_SECONDS, "the swarm did not become ready", coordinator);
+        Reference alone = await(reference, READY_SECONDS, "one process gave no answer to compare with", null);
+        expectedTokens = alone.tokens().size();
         talking = true;
         screen.settle();
         screen.line("");
         GenerateClient.Answer answer;
         try (var client = new GenerateClient(null, tools.software())) {
-            screen.text(options.prompt());
+            screen.text(options.prompt().shown());
             answer = client.generate(
                     List.of(endpoint(coordinatorReady)),
-                    new Frame.Generate(options.prompt(), options.tokens(), options.sampling()),
+                    new Frame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
                     this::hear);
             screen.text("\n\n");
         }
-        Reference alone = await(reference, READY_SECONDS, "one process gave no answer to compare with", null);
         boolean identical =
                 alone.tokens().equals(answer.tokens()) && alone.text().equals(answer.text());
         var summary = new Summary(answer, identical, processes(), bytes(), victim);
@@ -204,7 +208,7 @@ public final class Demo {
                     summary.report(options.keep() ? coordinatorReady.path("api").asString() : null)));
         }
         if (options.kill() && victim == null) {
-            screen.line("shoal: the answer was over before a stage was killed; ask for more --tokens");
+            screen.line("shoal: the answer was over before a stage was killed; choose a --prompt with a longer answer");
             return 1;
         }
         if (!identical) {
@@ -229,7 +233,7 @@ public final class Demo {
         }
         screen.text(piece);
         pieces++;
-        if (options.kill() && killed == null && pieces >= Math.max(1, options.tokens() / 3)) {
+        if (options.kill() && killed == null && pieces >= Math.max(1, expectedTokens / 3)) {
             kill();
         }
     }
@@ -262,20 +266,14 @@ public final class Demo {
         var command = new ArrayList<>(tools.command(role.equals("node")));
         command.add(role);
         command.addAll(List.of(
+                "--config",
+                ShippedProfile.write(role, home).toString(),
                 "--events",
                 "--exit-with-stdin",
                 "--port",
                 "0",
                 "--cluster",
-                CLUSTER,
-                "--set",
-                "store.directory=models_cache",
-                "--set",
-                "compute.threads=1",
-                "--set",
-                "compute.device=cpu", // whose sums are the same everywhere, as are those that they are compared with
-                "--set",
-                "bootstrapTimeoutSeconds=" + START_SECONDS));
+                CLUSTER));
         command.addAll(List.of(more));
         Child child;
         synchronized (this) {
@@ -455,7 +453,12 @@ public final class Demo {
             JsonNode event = Objects.requireNonNull(ready.get(child)).join();
             String id = event.path("id").asString();
             processes.add(new Summary.Member(
-                    id, child.name(), child.pid(), event.path("role").asString(), layers.getOrDefault(id, List.of())));
+                    id,
+                    child.name(),
+                    child.pid(),
+                    event.path("role").asString(),
+                    layers.getOrDefault(id, List.of()),
+                    event.path("kernels").asString("")));
         }
         return processes;
     }

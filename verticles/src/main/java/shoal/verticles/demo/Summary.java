@@ -27,14 +27,15 @@ record Summary(
      * One process of the swarm.
      *
      * @param layers first and last layer of each range that it computes or stands by for
+     * @param kernels what it computes with; empty for a role that computes nothing
      */
-    record Member(String id, String name, long pid, String role, List<List<Integer>> layers) {
+    record Member(String id, String name, long pid, String role, List<List<Integer>> layers, String kernels) {
         private String duty() {
             return layers.isEmpty()
                     ? role
                     : layers.stream()
                             .map(range -> range.getFirst() + "–" + range.getLast())
-                            .collect(Collectors.joining(", ", "layers ", ""));
+                            .collect(Collectors.joining(", ", "layers ", " (" + kernels + " kernels)"));
         }
     }
 
@@ -79,6 +80,7 @@ record Summary(
         var report = new LinkedHashMap<String, Object>();
         report.put("identical", identical);
         report.put("text", answer.text());
+        report.put("prompt_tokens", answer.promptTokens());
         report.put("tokens", answer.tokens());
         report.put("stopped", answer.stopped().name().toLowerCase(Locale.ROOT));
         report.put("nodes", processes);

@@ -222,6 +222,10 @@ public final class RoleProcess {
             if (api != null) {
                 fields.put("api", api);
             }
+            StageHost stages = host;
+            if (stages != null) {
+                fields.put("kernels", stages.kernelsName());
+            }
             told.emit("ready", fields);
         }
         ready.countDown();

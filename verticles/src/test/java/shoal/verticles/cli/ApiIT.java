@@ -65,23 +65,14 @@ final class ApiIT {
 
     @Test
     void answersInTheFormOfOpenAi() throws Exception {
-        Path model = withTemplate();
+        Path model = withTemplate(directory);
         Path seeds = directory.resolve("seeds");
         var split = program.run("split", "split", model.toString(), "--shards", "2", "--out", seeds.toString());
         assertEquals(0, split.awaitExit(), split::said);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
         var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=2",
-                "--set",
-                "coordinator.activations=f32");
+                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         base = coordinator.awaitEvent("ready").path("api").asString();
         var early = get("/health", 503);
         assertTrue(early.path("reason").asString().contains("not ready"), early::toString);
@@ -89,7 +80,7 @@ final class ApiIT {
         assertTrue(refused.path("error").path("message").asString().contains("not ready"), refused::toString);
         var nodes = new ArrayList<Program.Running>();
         for (int i = 0; i < 2; i++) {
-            nodes.add(program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent"));
+            nodes.add(program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap));
         }
         coordinator.awaitEvent("swarm_ready");
 
@@ -418,7 +409,7 @@ final class ApiIT {
     // ----------------------------------------------------------------------------------------------- parts
 
     /** The bundled model with a chat template, which it has none of its own. */
-    private Path withTemplate() throws IOException {
+    static Path withTemplate(Path directory) throws IOException {
         byte[] file = Files.readAllBytes(Program.MODEL);
         Gguf gguf = GgufReader.read(java.lang.foreign.MemorySegment.ofArray(file));
         var metadata = new LinkedHashMap<>(gguf.metadata());

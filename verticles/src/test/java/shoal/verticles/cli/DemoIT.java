@@ -78,6 +78,27 @@ final class DemoIT {
     }
 
     @Test
+    void aModelWithAChatTemplateAnswersAQuestionAndSurvivesAKill() throws IOException {
+        String model = ApiIT.withTemplate(directory).toString();
+        JsonNode report = demo("--model", model, "--shards", "2", "--kill");
+        JsonNode alone = program.run(
+                        "alone",
+                        "generate",
+                        "--model",
+                        model,
+                        "--chat",
+                        "--prompt",
+                        "How do bees make honey?",
+                        "--tokens",
+                        "96",
+                        "--json")
+                .json();
+        assertEquals(alone.path("prompt_tokens"), report.path("prompt_tokens"));
+        assertEquals(alone.path("tokens"), report.path("tokens"));
+        assertTrue(report.has("killed"), report::toString);
+    }
+
+    @Test
     void replicasFetchFromNodes() {
         JsonNode report = demo("--nodes", "5", "--shards", "2", "--tokens", "8");
         assertTrue(report.path("bytes").path("peers").asLong() > 0, report::toString);

@@ -94,8 +94,7 @@ final class DeviceLostIT {
         var coordinator = program.role("coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap);
         program.environment("SHOAL_OPENCL", library.toString());
         program.environment("SHOAL_BREAKS_WHEN", broken.toString());
-        var node = program.role(
-                "device", "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent", "--device", "opencl:0");
+        var node = program.role("device", "node", "--port", "0", "--bootstrap", bootstrap, "--device", "opencl:0");
         String deviceId = node.awaitEvent("ready").path("id").asString();
         String base = coordinator.awaitEvent("ready").path("api").asString();
         coordinator.awaitEvent("swarm_ready");
@@ -104,7 +103,7 @@ final class DeviceLostIT {
         assertEquals(List.of(deviceId), nodes(last(undisturbed)), coordinator::said);
         program.environmentAsBefore();
         // not up yet when the device breaks, or layers might have moved to it
-        var plain = program.role("plain", "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+        var plain = program.role("plain", "node", "--port", "0", "--bootstrap", bootstrap);
         List<JsonNode> answer = ask(base, count -> {
             if (count == 3) {
                 Files.createFile(broken);

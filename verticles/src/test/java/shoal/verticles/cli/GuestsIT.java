@@ -77,8 +77,7 @@ final class GuestsIT {
                 "--set",
                 "quic.advertise=" + path.entrance(),
                 "--bootstrap",
-                bootstrap,
-                "--enable-torrent");
+                bootstrap);
     }
 
     @AfterEach
@@ -203,7 +202,7 @@ final class GuestsIT {
     }
 
     private void join(Streams streams) throws Exception {
-        var node = program.role("joins", "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+        var node = program.role("joins", "node", "--port", "0", "--bootstrap", bootstrap);
         know(node);
         String id = node.awaitEvent("ready").path("id").asString();
         awaitSwarm(streams, swarm -> takesWork(swarm, id));

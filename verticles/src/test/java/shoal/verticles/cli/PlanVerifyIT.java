@@ -57,7 +57,7 @@ final class PlanVerifyIT {
                 "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         base = coordinator.awaitEvent("ready").path("api").asString();
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
         }
         var early = program.run("verify", "verify", "--at", base);
         assertEquals(1, early.awaitExit(), early::said);

@@ -83,7 +83,6 @@ final class RecoveryIT {
                     "0",
                     "--bootstrap",
                     bootstrap,
-                    "--enable-torrent",
                     "--set",
                     "compute.kernels=" + (i == 1 ? "vector" : "auto"));
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);

@@ -88,7 +88,7 @@ final class SelfHealingIT {
     }
 
     private void start(String name, String bootstrap) {
-        var node = program.role(name, "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+        var node = program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
         nodes.put(node.awaitEvent("ready").path("id").asString(), node);
     }
 

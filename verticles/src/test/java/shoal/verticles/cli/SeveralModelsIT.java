@@ -83,12 +83,10 @@ final class SeveralModelsIT {
                             "--model",
                             model + ".gguf",
                             "--set",
-                            "coordinator.nodes=2",
-                            "--set",
-                            "coordinator.activations=f32"));
+                            "coordinator.nodes=2"));
         }
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
         }
         var names = new LinkedHashMap<String, Path>(); // as the swarm calls them
         var doors = new ArrayList<String>();

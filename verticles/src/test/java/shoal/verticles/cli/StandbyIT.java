@@ -54,7 +54,7 @@ final class StandbyIT {
         first = program.role(
                 "first", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         for (int i = 0; i < 2; i++) {
-            program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap, "--enable-torrent");
+            program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
         }
         first.awaitEvent("swarm_ready");
         second = program.role("second", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--standby");

@@ -22,7 +22,6 @@ import tools.jackson.databind.JsonNode;
 
 /** Swarms started role by role, as README shows it, and what a program hears that joins their event bus. */
 final class SwarmIT {
-    private static final Path CONFIG = Program.REPOSITORY.resolve("config");
 
     @TempDir
     private Path directory;
@@ -53,19 +52,10 @@ final class SwarmIT {
                 "--seed-dir",
                 seeds.toString());
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap, "--set", "torrent.enabled=true");
+            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
         }
         var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                "--port",
-                "0",
-                "--bootstrap",
-                bootstrap,
-                "--set",
-                "coordinator.nodes=2",
-                "--set",
-                "coordinator.activations=f32");
+                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         String at = coordinator.awaitReady().toString();
         coordinator.awaitEvent("swarm_ready");
         String[] question = {"--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json", "--logprobs", "2"};
@@ -100,7 +90,7 @@ final class SwarmIT {
     private void aThirdNodeTakesSomeOver(String bootstrap, String base) throws Exception {
         try (var streams = new Streams(base, 8)) {
             List<String> before = streams.begin(1).texts();
-            program.role("three", "node", "--port", "0", "--bootstrap", bootstrap, "--set", "torrent.enabled=true");
+            program.role("three", "node", "--port", "0", "--bootstrap", bootstrap);
             JsonNode swarm =
                     streams.awaitSwarm(now -> Streams.in(now, "serving").size() == 3 && layers(now) == 8);
             assertTrue(swarm.path("ready").asBoolean(), swarm.toString());
@@ -124,21 +114,11 @@ final class SwarmIT {
         Path seeds = split(2);
         String bootstrap = "127.0.0.1:" + freePort();
         Path damaged = damagedShard(seeds, "node");
-        var early = program.role(
-                "node",
-                "node",
-                "--config",
-                CONFIG.resolve("node.json").toString(),
-                "--set",
-                "bootstrap=" + bootstrap,
-                "--set",
-                "torrent.autoLoad=false");
-        early.awaitLog("waiting up to 60 s for [" + bootstrap + "]");
+        var early = program.role("node", "node", "--set", "bootstrap=" + bootstrap, "--set", "torrent.autoLoad=false");
+        early.awaitLog("waiting up to 120 s for [" + bootstrap + "]");
         var rendezvous = program.role(
                 "rendezvous",
                 "rendezvous",
-                "--config",
-                CONFIG.resolve("rendezvous.json").toString(),
                 "--port",
                 bootstrap.substring(bootstrap.indexOf(':') + 1),
                 "--seed-dir",
@@ -146,8 +126,6 @@ final class SwarmIT {
         var coordinator = program.role(
                 "coordinator",
                 "coordinator",
-                "--config",
-                CONFIG.resolve("coordinator.json").toString(),
                 "--port",
                 "0",
                 "--bootstrap",
@@ -184,6 +162,8 @@ final class SwarmIT {
                 "0",
                 "--bootstrap",
                 bootstrap,
+                "--set",
+                "torrent.enabled=false",
                 "--set",
                 "torrent.autoLoad=false",
                 "--set",
@@ -296,10 +276,7 @@ final class SwarmIT {
                 "coordinator",
                 "coordinator",
                 with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + secret));
-        program.role(
-                "node",
-                "node",
-                with(common, "--bootstrap", bootstrap, "--enable-torrent", "--set", "cluster.secretFile=" + secret));
+        program.role("node", "node", with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + secret));
         var wrong = program.role(
                 "wrong", "node", with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + other));
         assertOneLine(wrong, "secret");
@@ -353,7 +330,7 @@ final class SwarmIT {
                 "upload.bytesPerSecond=1500000");
         String bootstrap = rendezvous.awaitReady().toString();
         try (var member = BusMember.join(rendezvous.awaitReady(), "shoal", null)) {
-            String[] options = {"--port", "0", "--bootstrap", bootstrap, "--enable-torrent"};
+            String[] options = {"--port", "0", "--bootstrap", bootstrap};
             var first = program.role("node", "node", options);
             first.awaitReady();
             member.begin(id(first), request("LOAD_SHARD", "{\"shard_id\":0}"));
