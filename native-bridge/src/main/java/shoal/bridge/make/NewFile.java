@@ -3,11 +3,15 @@ package shoal.bridge.make;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import shoal.bridge.library.LargePages;
 import shoal.bridge.model.ModelFile;
 
@@ -42,6 +46,7 @@ final class NewFile implements AutoCloseable {
         if (!Files.isDirectory(folder)) {
             throw new IOException(folder + " does not exist; make that folder, or name another one.");
         }
+        removeAbandoned(folder, name.toString());
         long free = Files.getFileStore(folder).getUsableSpace();
         if (free < size) {
             throw new IOException(String.format(
@@ -55,14 +60,41 @@ final class NewFile implements AutoCloseable {
         Path temporary =
                 folder.resolve("." + name + "." + ProcessHandle.current().pid() + ".tmp");
         temporary.toFile().deleteOnExit(); // when the program is interrupted, nobody closes
-        return new NewFile(
-                target,
-                temporary,
-                FileChannel.open(
-                        temporary,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE,
-                        StandardOpenOption.TRUNCATE_EXISTING));
+        FileChannel channel = FileChannel.open(
+                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
+        tryLock(channel);
+        return new NewFile(target, temporary, channel);
+    }
+
+    /**
+     * Deletes what killed processes left of this file. A live writer locks its file before the first byte; its process id would
+     * prove nothing in a folder that containers share.
+     */
+    private static void removeAbandoned(Path folder, String name) throws IOException {
+        var others = Pattern.compile(Pattern.quote("." + name + ".") + "(?!"
+                + ProcessHandle.current().pid() + "\\.)[0-9]+\\.tmp");
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(
+                folder,
+                file -> others.matcher(String.valueOf(file.getFileName())).matches() && Files.isRegularFile(file))) {
+            for (Path file : files) {
+                try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+                    if (channel.size() > 0 && tryLock(channel)) {
+                        Files.delete(file);
+                    }
+                } catch (NoSuchFileException | AccessDeniedException _) {
+                    // Its writer has just finished, or the file is another user's.
+                }
+            }
+        }
+    }
+
+    /** The lock lasts until the channel closes. Returns false also where the file system has no locks. */
+    private static boolean tryLock(FileChannel channel) {
+        try {
+            return channel.tryLock() != null;
+        } catch (IOException unsupported) {
+            return false;
+        }
     }
 
     /** Bytes taken so far. */
@@ -107,7 +139,6 @@ final class NewFile implements AutoCloseable {
     void finish() throws IOException {
         flush();
         channel.force(true);
-        channel.close();
         Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         finished = true;
     }
