@@ -172,6 +172,17 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         return found;
     }
 
+    /** This pre-tokenizer with Unicode's letter cases, as tokenizer.json has them, in place of llama.cpp's approximation. */
+    PreTokenizer asPublished(boolean ignoreMerges) {
+        List<Pattern> exact = patterns.stream()
+                .map(pattern -> pattern.pattern()
+                        .replace(CAPITALS, "[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]")
+                        .replace(SMALL, "[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]"))
+                .map(Pattern::compile)
+                .toList();
+        return new PreTokenizer(exact, ignoreMerges, addsBegin);
+    }
+
     /** The words of the text in order; joined they are the text. */
     List<String> split(String text) {
         List<String> words = text.isEmpty() ? List.of() : List.of(text);

@@ -4,22 +4,34 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.PriorityQueue;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 
 /**
  * SentencePiece's BPE as llama.cpp does it (llama-vocab.cpp, llm_tokenizer_spm): spaces become U+2581, then, of all neighbours whose
  * joined text is a token, those of the highest score are joined first, leftmost among equals; what is no token in the end is
- * spelled in byte tokens.
+ * spelled in byte tokens. Where a file lists the merges of its tokenizer.json, their ranks decide in place of the scores.
  */
 final class SentencePieceTokenizer implements Tokenizer {
     private static final char SPACE = '▁';
 
     private final Vocabulary vocabulary;
     private final int[] byteTokens = new int[256];
+    private final @Nullable MergeTable merges;
 
-    SentencePieceTokenizer(Vocabulary vocabulary) {
+    /** @param mergePairs see {@link TokenizerRules#MERGES} */
+    SentencePieceTokenizer(Vocabulary vocabulary, int @Nullable [] mergePairs) {
         this.vocabulary = vocabulary;
         Arrays.setAll(byteTokens, vocabulary::byteToken);
+        merges = mergePairs == null ? null : ranks(mergePairs);
+    }
+
+    private static MergeTable ranks(int[] pairs) {
+        var table = new MergeTable(pairs.length / 2);
+        for (int rank = 0; rank < pairs.length / 2; rank++) {
+            table.add(pairs[2 * rank], pairs[2 * rank + 1], rank, -1); // the result is looked up by its text
+        }
+        return table;
     }
 
     @Override
@@ -107,9 +119,20 @@ final class SentencePieceTokenizer implements Tokenizer {
             return;
         }
         Integer id = vocabulary.id(text.substring(start[left], end[right]));
-        if (id != null) {
-            pairs.add(new Pair(left, right, vocabulary.score(id), end[right] - start[left]));
+        if (id == null) {
+            return;
         }
+        float score = vocabulary.score(id);
+        if (merges != null) {
+            Integer leftId = vocabulary.id(text.substring(start[left], end[left]));
+            Integer rightId = vocabulary.id(text.substring(start[right], end[right]));
+            int slot = leftId == null || rightId == null ? -1 : merges.find(leftId, rightId);
+            if (slot < 0) {
+                return;
+            }
+            score = -merges.rank(slot);
+        }
+        pairs.add(new Pair(left, right, score, end[right] - start[left]));
     }
 
     @Override

@@ -12,20 +12,24 @@ public final class Tokenizers {
     public static Tokenizer of(Gguf header) {
         header.requireModel();
         String model = header.requiredText("tokenizer.ggml.model");
+        TokenizerRules rules = TokenizerRules.read(header);
         return switch (model) {
-            case "llama" -> new SentencePieceTokenizer(Vocabulary.read(header, Defaults.SENTENCE_PIECE));
+            case "llama" ->
+                new SentencePieceTokenizer(
+                        Vocabulary.read(header, Defaults.SENTENCE_PIECE, rules),
+                        TokenizerRules.tokenIds(header, TokenizerRules.MERGES));
             case "gpt2" -> {
                 String name = header.text("tokenizer.ggml.pre");
                 PreTokenizer words = PreTokenizer.of(name == null ? "default" : name);
                 yield new BpeTokenizer(
-                        Vocabulary.read(header, Defaults.bytePair(words.addsBegin())),
-                        words,
+                        Vocabulary.read(header, Defaults.bytePair(words.addsBegin()), rules),
+                        rules == null ? words : words.asPublished(rules.ignoreMerges()),
                         header.requiredTexts("tokenizer.ggml.merges"));
             }
             case "bert" -> {
                 boolean lowerCase = header.booleanValue("tokenizer.ggml.normalizer.lowercase", true);
                 yield new WordPieceTokenizer(
-                        Vocabulary.read(header, Defaults.WORD_PIECE),
+                        Vocabulary.read(header, Defaults.WORD_PIECE, null),
                         lowerCase,
                         header.booleanValue("tokenizer.ggml.normalizer.strip_accents", lowerCase));
             }

@@ -121,8 +121,9 @@ final class Vocabulary {
     private final boolean addsBegin;
     private final boolean addsEnd;
     private final boolean addsSpacePrefix;
+    private final @Nullable Segmenter segmenter;
 
-    private Vocabulary(Gguf header, Defaults defaults) {
+    private Vocabulary(Gguf header, Defaults defaults, @Nullable TokenizerRules rules) {
         texts = header.requiredTexts("tokenizer.ggml.tokens");
         scores = sized("tokenizer.ggml.scores", header.floats("tokenizer.ggml.scores"));
         kinds = kinds(header.ints("tokenizer.ggml.token_type"));
@@ -136,8 +137,13 @@ final class Vocabulary {
         separator = id(header, "seperator", defaults.separator); // llama.cpp's spelling
         addsBegin = header.booleanValue("tokenizer.ggml.add_bos_token", defaults.addsBegin);
         addsEnd = header.booleanValue("tokenizer.ggml.add_eos_token", false);
-        addsSpacePrefix = header.booleanValue("tokenizer.ggml.add_space_prefix", defaults.addsSpacePrefix);
-        for (int token : new int[] {endOfText, id(header, "eot", -1), id(header, "eom", -1)}) {
+        // A segmenter adds the prefix itself.
+        addsSpacePrefix =
+                rules == null && header.booleanValue("tokenizer.ggml.add_space_prefix", defaults.addsSpacePrefix);
+        int[] listedEnds = TokenizerRules.tokenIds(header, TokenizerRules.EOS_IDS);
+        int[] ends =
+                listedEnds != null ? listedEnds : new int[] {endOfText, id(header, "eot", -1), id(header, "eom", -1)};
+        for (int token : ends) {
             if (token >= 0) {
                 endOfGeneration.add(token);
             }
@@ -145,7 +151,9 @@ final class Vocabulary {
         for (Set<String> marks : List.of(END_TEXTS, FILL_END_TEXTS, FILL_TEXTS, CHANNEL_TEXTS)) {
             for (String text : marks) {
                 Integer id = ids.get(text);
-                if (id != null) { // even where the file says another kind
+                // llama.cpp overrides the file's kind. A converted file's kinds are
+                // the publisher's, for whom "</s>" may be an ordinary HTML tag.
+                if (id != null && (listedEnds == null || kinds[id] == Kind.CONTROL)) {
                     kinds[id] = marks == CHANNEL_TEXTS ? Kind.USER_DEFINED : Kind.CONTROL;
                     if (marks == END_TEXTS || marks == FILL_END_TEXTS) {
                         endOfGeneration.add(id);
@@ -168,11 +176,12 @@ final class Vocabulary {
         special.removeIf(id -> texts[id].isEmpty());
         special.sort(Comparator.comparingInt(id -> -texts[id].length()));
         swallowsSpaceBehind = swallowers(header.text("general.name"));
+        segmenter = rules == null ? null : new Segmenter(rules, texts, kinds);
     }
 
     /** @throws MalformedException if lists differ in length */
-    static Vocabulary read(Gguf header, Defaults defaults) {
-        return new Vocabulary(header, defaults);
+    static Vocabulary read(Gguf header, Defaults defaults, @Nullable TokenizerRules rules) {
+        return new Vocabulary(header, defaults, rules);
     }
 
     private float[] sized(String key, float @Nullable [] values) {
@@ -306,8 +315,11 @@ final class Vocabulary {
         record Token(int id) implements Fragment {}
     }
 
-    /** Cuts special tokens out of text, longest first. Without parseSpecial only user-defined ones. */
+    /** Cuts special tokens out of text, longest first or by the file's {@link TokenizerRules}. Without parseSpecial only user-defined ones. */
     List<Fragment> split(String text, boolean parseSpecial) {
+        if (segmenter != null) {
+            return segmenter.split(text, parseSpecial);
+        }
         List<Fragment> fragments = new ArrayList<>();
         if (!text.isEmpty()) {
             fragments.add(new Fragment.Text(text));
