@@ -1,9 +1,5 @@
 package shoal;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -26,6 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.dht.TrespasserManager;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 /**
  * The walls of the house: which package may use which, and who alone may use a library. A new package, or a new arrow between
@@ -102,6 +101,15 @@ class HouseTest {
                 "codec.gguf",
                 "codec.wire");
 
+        may(
+                "bridge.convert",
+                "bridge.kernel.scalar",
+                "bridge.make",
+                "bridge.model",
+                "bridge.model.arch",
+                "bridge.model.text",
+                "codec.base",
+                "codec.gguf");
         may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
 
         // The shared rooms, each after those it may use.
@@ -214,6 +222,7 @@ class HouseTest {
                 "codec.gguf",
                 "codec.metainfo",
                 "codec.wire",
+                "bridge.convert",
                 "bridge.generate",
                 "bridge.hash",
                 "bridge.library",
@@ -308,7 +317,7 @@ class HouseTest {
                 alone("JLine", under("org.jline"), "verticles.cli"),
                 alone("Logback", under("ch.qos.logback"), "verticles.cli"),
                 alone("the schema validator", under("com.networknt"), "verticles.config"),
-                alone("Jackson", under("tools.jackson"), "codec.command", "verticles", "bench"),
+                alone("Jackson", under("tools.jackson"), "codec.command", "bridge.convert", "verticles", "bench"),
                 alone("Vert.x", under("io.vertx"), "verticles", "bench"),
                 alone("a logger", under("org.slf4j"), "verticles", "bench"),
                 alone("JMH", under("org.openjdk.jmh"), "bench"),

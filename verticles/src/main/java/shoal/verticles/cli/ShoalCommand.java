@@ -30,6 +30,7 @@ final class ShoalCommand implements Runnable {
             entry("logits", LogitsCommand.class),
             entry("inspect", InspectCommand.class),
             entry("perplexity", PerplexityCommand.class),
+            entry("convert", ConvertCommand.class),
             entry("quantize", QuantizeCommand.class),
             entry("make-model", MakeModelCommand.class),
             entry("torrent", TorrentCommand.class),

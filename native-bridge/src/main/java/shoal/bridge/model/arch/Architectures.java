@@ -35,6 +35,16 @@ public final class Architectures {
 
     private Architectures() {}
 
+    /** The families of safetensors checkpoints that can be converted. */
+    public static List<CheckpointFamily> checkpointFamilies() {
+        return List.of(
+                LlamaArchitecture.LLAMA,
+                LlamaArchitecture.MISTRAL,
+                Qwen2Architecture.QWEN2,
+                Qwen3Architecture.QWEN3,
+                Gemma3Architecture.GEMMA3);
+    }
+
     /** What {@code general.architecture} may be. */
     public static List<String> names() {
         return ALL.stream().map(Architecture::name).toList();

@@ -1,5 +1,7 @@
 package shoal.bridge.model.arch;
 
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
@@ -7,6 +9,7 @@ import shoal.bridge.model.Architecture;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /**
@@ -20,6 +23,48 @@ final class Gemma3Architecture implements Architecture {
     /** The 27 B model scales scores by hidden / heads instead of the head size, and no key says so. */
     private static final int LAYERS_OF_27B = 62;
 
+    static final CheckpointFamily GEMMA3 = new CheckpointFamily(
+            "Gemma 3",
+            "gemma3",
+            Map.of("gemma3_text", "Gemma3ForCausalLM", "gemma3", "Gemma3ForConditionalGeneration"),
+            "gelu_pytorch_tanh",
+            Map.of(
+                    "attn_norm",
+                    "input_layernorm",
+                    "post_attention_norm",
+                    "post_attention_layernorm",
+                    "ffn_norm",
+                    "pre_feedforward_layernorm",
+                    "post_ffw_norm",
+                    "post_feedforward_layernorm"),
+            Set.of(Trait.QK_NORM, Trait.ZERO_CENTRED_NORMS),
+            Map.of(
+                    "vocab_size",
+                    262_208,
+                    "num_attention_heads",
+                    8,
+                    "num_key_value_heads",
+                    4,
+                    "head_dim",
+                    256,
+                    "query_pre_attn_scalar",
+                    256,
+                    "max_position_embeddings",
+                    131_072,
+                    "sliding_window",
+                    4_096,
+                    "rope_theta",
+                    1_000_000,
+                    "rope_local_base_freq",
+                    10_000,
+                    "tie_word_embeddings",
+                    true),
+            new CheckpointFamily.LocalAttention(LAYERS_PER_WHOLE_ONE, Gemma3Architecture::queryScalar));
+
+    private static double queryScalar(ModelConfig config) {
+        return config.layers() == LAYERS_OF_27B ? (double) config.hidden() / config.heads() : config.headSize();
+    }
+
     @Override
     public String name() {
         return "gemma3";
@@ -32,9 +77,7 @@ final class Gemma3Architecture implements Architecture {
         RopeTable nearRope =
                 Ropes.plain(config, keys.positive("rope.freq_base_swa", NEAR_ROPE_BASE), RopeTable.Pairing.HALVES);
         int window = keys.bounded("attention.sliding_window", 0, 0, ModelConfig.MAX_CONTEXT);
-        float scale = config.layers() == LAYERS_OF_27B
-                ? (float) (1 / Math.sqrt((double) config.hidden() / config.heads()))
-                : StageBlocks.usualScale(config);
+        float scale = (float) (1 / Math.sqrt(queryScalar(config)));
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed((float) Math.sqrt(config.hidden()));
         for (StageBlocks.Layer layer : stage.layers()) {

@@ -1,15 +1,46 @@
 package shoal.bridge.model.arch;
 
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Llama 2 and 3, Mistral, TinyLlama, SmolLM2, and Mixtral's experts (llama.cpp, architecture llama). */
 final class LlamaArchitecture implements Architecture {
+    static final CheckpointFamily LLAMA = new CheckpointFamily(
+            "Llama",
+            "llama",
+            Map.of("llama", "LlamaForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.INTERLEAVED_ROPE),
+            Map.of("max_position_embeddings", 2_048),
+            null);
+
+    static final CheckpointFamily MISTRAL = new CheckpointFamily(
+            "Mistral",
+            "llama",
+            Map.of("mistral", "MistralForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.INTERLEAVED_ROPE),
+            Map.of(
+                    "max_position_embeddings",
+                    131_072,
+                    "num_key_value_heads",
+                    8,
+                    "use_sliding_window",
+                    true,
+                    "sliding_window",
+                    4_096),
+            null);
+
     @Override
     public String name() {
         return "llama";

@@ -1,15 +1,28 @@
 package shoal.bridge.model.arch;
 
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Qwen 2 and 2.5: biases on queries, keys and values. */
 final class Qwen2Architecture implements Architecture {
+    static final CheckpointFamily QWEN2 = new CheckpointFamily(
+            "Qwen 2",
+            "qwen2",
+            Map.of("qwen2", "Qwen2ForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.QKV_BIAS),
+            Map.of("max_position_embeddings", 32_768, "max_window_layers", 28),
+            null);
+
     @Override
     public String name() {
         return "qwen2";

@@ -1,15 +1,28 @@
 package shoal.bridge.model.arch;
 
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
+import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Qwen 3: queries and keys are normed head by head before they are turned. */
 final class Qwen3Architecture implements Architecture {
+    static final CheckpointFamily QWEN3 = new CheckpointFamily(
+            "Qwen 3",
+            "qwen3",
+            Map.of("qwen3", "Qwen3ForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(Trait.QK_NORM),
+            Map.of("max_position_embeddings", 32_768, "max_window_layers", 28, "head_dim", 128),
+            null);
+
     @Override
     public String name() {
         return "qwen3";

@@ -1,0 +1,111 @@
+package shoal.bridge.convert;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.ModelQuantizer;
+import shoal.bridge.make.ModelWriter;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.GgufWriter;
+
+/**
+ * Converts a folder of safetensors to one GGUF file. The output depends only on the contents of the files and on the type.
+ *
+ * <p>A downloader calls {@link #descriptionFiles}, then {@link #weightFiles}, then {@link #convert}, and so learns of an
+ * unsupported model before it fetches weights. All three refuse input with a {@link MalformedException} that gives cause and
+ * remedy; the caller adds the name of the folder or repository.
+ */
+public final class ModelConverter {
+    /** Raised whenever the same input gives other bytes. Caches of converted files use it in their keys. */
+    public static final int VERSION = 1;
+
+    /** Room for the vocabulary, and for norms and biases in F32. */
+    private static final long OVERHEAD_BYTES = 64L << 20;
+
+    /** Room for the extra bits of the output matrix, which is most of a small model. */
+    private static final long OUTPUT_MATRIX_BYTES = 1L << 30;
+
+    /** Gets the bytes written and the size of the output, on the converting thread. */
+    @FunctionalInterface
+    public interface Progress {
+        void update(long done, long total);
+    }
+
+    private ModelConverter() {}
+
+    /** The types that can be written. */
+    public static List<FileType> types() {
+        return ModelQuantizer.TYPES;
+    }
+
+    /** Selects the small files that the converter reads, from the names of all files of a folder or repository. */
+    public static List<String> descriptionFiles(Collection<String> names) {
+        return CheckpointFiles.description(names);
+    }
+
+    /** Checks the {@link #descriptionFiles} in the folder, and returns the names of the safetensors files that are needed. */
+    public static List<String> weightFiles(Path folder, Collection<String> names) throws IOException {
+        var files = new CheckpointFolder(folder, descriptionFiles(names));
+        TokenizerMetadata.read(files, CheckpointConfig.read(files));
+        return CheckpointFiles.weights(files, names);
+    }
+
+    /**
+     * An upper bound of the output's size, for 16-bit weights whose rows are multiples of 32. {@link #convert} checks the exact size
+     * against the free space.
+     */
+    public static long estimateBytes(long weightBytes, @Nullable FileType type) {
+        if (type == null) {
+            return weightBytes + OVERHEAD_BYTES;
+        }
+        double values = weightBytes / 2.0;
+        double bytes = values * bytesPerValue(type.most());
+        if (type.most().blockValues() > 1) {
+            // A mixture adds less than two bits a value to its layers, and gives no matrix more than Q8_0.
+            bytes = Math.min(bytes + values / 4 + OUTPUT_MATRIX_BYTES, values * bytesPerValue(GgmlType.Q8_0));
+        }
+        return (long) (bytes + OVERHEAD_BYTES);
+    }
+
+    private static double bytesPerValue(GgmlType type) {
+        return (double) type.blockBytes() / type.blockValues();
+    }
+
+    /**
+     * Writes the file atomically, replacing one of that name. The folder's files may be symbolic links.
+     *
+     * @param type one of {@link #types}, or null for the publisher's precision
+     */
+    public static void convert(Path folder, Path out, @Nullable FileType type, Progress progress) throws IOException {
+        if (type != null && !types().contains(type)) {
+            throw new MalformedException("converting to " + type + " is not supported. Choose one of " + types() + ".");
+        }
+        List<String> names = CheckpointFolder.list(folder);
+        List<String> description = descriptionFiles(names);
+        var files = new CheckpointFolder(folder, description);
+        CheckpointConfig config = CheckpointConfig.read(files);
+        List<String> weights = CheckpointFiles.weights(files, names);
+        files.requireNotAmong(out, description);
+        files.requireNotAmong(out, weights);
+        try (var stored = new Safetensors()) {
+            for (String name : weights) {
+                stored.open(files.file(name));
+            }
+            var tensors = new CheckpointTensors(config, stored);
+            var metadata = new LinkedHashMap<>(config.metadata());
+            metadata.putAll(TokenizerMetadata.read(files, config));
+            var writer = new ModelWriter(
+                    GgufWriter.write(metadata, tensors.shapes()).gguf(),
+                    type == null ? tensors.precision() : type,
+                    false);
+            long total = writer.sizeBytes();
+            writer.write(
+                    out, tensors, Runtime.getRuntime().availableProcessors(), done -> progress.update(done, total));
+        }
+    }
+}
