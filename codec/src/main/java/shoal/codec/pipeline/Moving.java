@@ -1,5 +1,8 @@
 package shoal.codec.pipeline;
 
+import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -15,6 +18,37 @@ public final class Moving {
     static final double WORTH = 0.8;
 
     private Moving() {}
+
+    /**
+     * Returns the plan to move to, or null if the layers stay.
+     *
+     * <p>Among equally fast nodes the planner's choice is arbitrary, so its best plan may both use more nodes and replace one that
+     * computes now. Noisy speeds rarely justify a replacement. A plan that keeps the present nodes and adds others is then tried as well;
+     * without it, a node that took over every stage would keep them all while others stand by.
+     *
+     * @param best the planner's answer to the question
+     */
+    public static @Nullable PlacementPlan choose(PlacementPlanner.Question question, PlacementPlan best, Placement now) {
+        if (isWorth(question, best, now)) {
+            return best;
+        }
+        Set<NodeId> present = computing(now);
+        Set<NodeId> planned = computing(best.placement());
+        if (planned.size() <= present.size() || planned.containsAll(present)) {
+            return null;
+        }
+        var kept = question.candidates().stream().filter(node -> present.contains(node.id()));
+        var added = question.candidates().stream()
+                .filter(node -> planned.contains(node.id()) && !present.contains(node.id()))
+                .sorted(Comparator.comparingLong(Moving::nanos))
+                .limit(planned.size() - present.size());
+        try {
+            PlacementPlan wider = PlacementPlanner.place(question.among(Stream.concat(kept, added).toList()));
+            return isWorth(question, wider, now) ? wider : null;
+        } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
+            return null;
+        }
+    }
 
     /** @param now who computes; all of them candidates, or it is not worth asking */
     public static boolean isWorth(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {

@@ -139,7 +139,12 @@ public final class PlacementPlanner {
 
         /** The same, with each node seen otherwise. */
         Question at(UnaryOperator<Candidate> as) {
-            return new Question(partBytes, candidates.stream().map(as).toList(), coordinator, links, sequences, keep);
+            return among(candidates.stream().map(as).toList());
+}
+
+/** The same question for other nodes. */
+Question among(List<Candidate> nodes) {
+return new Question(partBytes, nodes, coordinator, links, sequences, keep);
         }
     }
 

@@ -100,8 +100,8 @@ final class NoisySpeedsTest {
                 }
                 if (second % LOOK_SECONDS == 0) {
                     PlacementPlanner.Question question = question();
-                    PlacementPlan plan = PlacementPlanner.place(question);
-                    if (Moving.isWorth(question, plan, now)) {
+                    PlacementPlan plan = Moving.choose(question, PlacementPlanner.place(question), now);
+if (plan != null) {
                         now = plan.placement();
                         moves++;
                     }
@@ -147,6 +147,25 @@ final class NoisySpeedsTest {
         assertFalse(world.computes(slow), "seed " + seed);
         world.slowness[slow] = 1;
         world.run(500, 900, () -> {});
+        assertEquals(1, world.moves, "seed " + seed);
+    }
+
+    /** The story of GuestsIT: a cut path and then a frozen node leave every stage on the spare, and both other nodes come back. */
+    @ParameterizedTest
+    @SeedSource(100)
+    void stagesThatFellToOneNodeAreSpreadAtTheNextLook(long seed) {
+        RandomGenerator random = Simulation.of(seed).random("noise", 0);
+        var world = new World(random, 3, 2, 3);
+        int thaw = random.nextInt(1, 200);
+        world.run(0, thaw, () -> {});
+        int spare = IntStream.range(0, 3).filter(node -> !world.computes(node)).findFirst().orElseThrow();
+        Standing standing = new Standing(world.now.nodesByShard()).with(0, id(spare)).with(1, id(spare));
+        Standing parted = standing.computedBy(standing.ways().get(1));
+        Standing frozen = parted.without(parted.computing().getLast());
+        assertEquals(List.of(id(spare), id(spare)), frozen.computing(), "seed " + seed);
+        world.now = new Placement(frozen.holders());
+
+        world.run(thaw, thaw + 300, () -> assertEquals(2, IntStream.range(0, 3).filter(world::computes).count(), "seed " + seed));
         assertEquals(1, world.moves, "seed " + seed);
     }
 

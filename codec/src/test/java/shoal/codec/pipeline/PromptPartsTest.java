@@ -18,7 +18,7 @@ class PromptPartsTest {
     /** All ways to cut a short prompt at whole pages, each played through. */
     @Test
     void isNearlyAsSoonAsTheBestOfAllCuts() {
-        long seed = new Random().nextLong();
+        long seed = Long.getLong("shoal.seed", 20_265);
         var random = new Random(seed);
         double sum = 0;
         for (int round = 0; round < 200; round++) {

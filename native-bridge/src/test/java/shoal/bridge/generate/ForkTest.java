@@ -54,7 +54,7 @@ class ForkTest {
     private record Live(SequenceMemory memory, List<Integer> tokens) {}
 
     private static void checkForks(StageSettings settings, int steps) throws IOException {
-        long seed = 20_260_101;
+        long seed = Long.getLong("shoal.seed", 20_260_101);
         Random random = new Random(seed);
         try (ModelFile model = ModelFile.open(SharedData.file("models/stories-q8_0.gguf"));
                 Stage stage = Architectures.open(model, new LayerRange(0, LAYERS - 1), settings)) {

@@ -70,19 +70,22 @@ final class Improving {
 
     /** A plan that is clearly better than what stands, whatever noise was measured, is taken. */
     void look(Pipeline through) {
-        long began = System.nanoTime();
         Model known = Objects.requireNonNull(holdings.model());
         members.refresh()
-                .compose(_ -> placing.plan(known, members.working(), placing.sequences(), false, false))
-                .onSuccess(planned -> {
+                .compose(_ -> placing.improve(known, members.working(), through))
+                .onSuccess(found -> {
+Placing.Planned planned = found.better();
+if (planned == null) {
+return;
+}
                     Placement better = planned.plan().placement();
-                    if (moves.movable() == through && !better.equals(refused) && planned.isWorthMoving(through)) {
+                    if (moves.movable() == through && !better.equals(refused) ) {
                         refused = better; // unless it works, it is not tried again
                         moves.move(holdings.cutAs(planned), planned.computing(), "that is faster");
                     }
                 })
                 .onFailure(stays -> LOG.debug("no better placement: {}", stays.getMessage()))
-                .onComplete(_ -> lookAgainIn(PLANNING_SHARE * (System.nanoTime() - began) / 1_000_000));
+                .onComplete(done -> lookAgainIn(done.succeeded() ? PLANNING_SHARE * done.result().searchNanos() / 1_000_000 : LOOK_AGAIN_MILLIS));
     }
 
     private void lookAgainIn(long millis) {

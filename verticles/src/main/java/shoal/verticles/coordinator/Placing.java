@@ -53,7 +53,7 @@ final class Placing {
     private final Commands commands;
     private final Profile profile;
     private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
-    private final Map<NodeId, Long> askedAt = new HashMap<>();
+    private final Map<Set<NodeId>, Long> measuredAt = new HashMap<>();
 
     /** Since when nodes are known to compute much slower than they were measured. */
     private final Map<NodeId, Long> slowSince = new HashMap<>();
@@ -83,8 +83,8 @@ final class Placing {
             return placement.nodesByShard().stream().map(List::getFirst).toList();
         }
 
-        /** Whether it is clearly better than what stands now; the model's parts must be those that stand. */
-        boolean isWorthMoving(Pipeline now) {
+        /** Returns a plan that is clearly better than the present pipeline, or null. */
+private @Nullable PlacementPlan betterThan(Pipeline now) {
             var byPart = new ArrayList<List<NodeId>>();
             for (LayerRange part : parts) {
                 now.hops().stream()
@@ -92,8 +92,29 @@ final class Placing {
                         .findFirst()
                         .ifPresent(hop -> byPart.add(List.of(hop.node().id())));
             }
-            return byPart.size() == parts.size() && Moving.isWorth(question, plan, new Placement(byPart));
-        }
+            return byPart.size() == parts.size() ? Moving.choose(question, plan, new Placement(byPart)) : null; } }
+
+    /**
+     * The result of a search for a better placement.
+     *
+     * @param better null if the layers stay
+     * @param searchNanos what the search took, without the wait for other machines
+     */
+    record Improvement(@Nullable Planned better, long searchNanos) {}
+
+    /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
+    Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Pipeline now) {
+        List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
+        return measureWays(all).compose(_ -> {
+            LinkTimes links = links(Map.copyOf(roundTrips), endpoint.nodeId());
+            return vertx.executeBlocking(() -> {
+                long began = System.nanoTime();
+                Planned best = compute(model, all, links, sequences(), false, false);
+                PlacementPlan chosen = best.betterThan(now);
+                Planned better = chosen == null ? null : cut(model, best.parts(), best.question(), chosen);
+                return new Improvement(better, System.nanoTime() - began);
+            }, false);
+        });
     }
 
     /**
@@ -151,7 +172,10 @@ final class Placing {
                 sequences,
                 keep);
         PlacementPlan plan = explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question);
-        List<LayerRange> ranges = parts.stream().map(LayerWeights.Part::layers).toList();
+        return cut(model, parts.stream().map(LayerWeights.Part::layers).toList(), question, plan);
+}
+
+private static Planned cut(Model model, List<LayerRange> ranges, PlacementPlanner.Question question, PlacementPlan plan) {
         if (ranges.equals(model.shardRanges())) {
             return new Planned(model, plan.placement(), ranges, question, plan);
         }
@@ -304,19 +328,21 @@ final class Placing {
                         .onFailure(failure -> LOG.debug("no round trips: {}", failure.getMessage())));
             }
         }
-        askedAt.put(endpoint.nodeId(), now);
-        contacts.forEach(contact -> askedAt.put(contact.id(), now));
         return Future.join(asking).otherwiseEmpty();
     }
 
     private boolean isFresh(NodeId a, NodeId b, long now) {
-        Long asked = askedAt.get(a);
-        return asked != null && now - asked < FRESH_NANOS && (a.equals(b) || roundTrips.containsKey(Set.of(a, b)));
+        if (a.equals(b)) {
+return true;
+}
+Long measured = measuredAt.get(Set.of(a, b));
+return measured != null && now - measured < FRESH_NANOS;
     }
 
     private void learn(NodeId from, NodeId to, long nanos) {
         if (!from.equals(to)) {
             roundTrips.put(Set.of(from, to), nanos);
+measuredAt.put(Set.of(from, to), System.nanoTime());
         }
     }
 

@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import java.util.Comparator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -40,7 +41,7 @@ final class GuestsIT {
     private final Map<String, UdpPath> paths = new HashMap<>();
     private Program.Running coordinator;
     private String bootstrap;
-    private final long seed = new Random().nextLong();
+    private final long seed = RunSeed.of(getClass());
     private final Random random = new Random(seed);
 
     @BeforeEach
@@ -229,12 +230,14 @@ final class GuestsIT {
         }
     }
 
-    /** One of those that compute now. */
+    /** Picks a node that computes now by its stage, so that a seed picks the same stage whatever the node ids are. */
     private String serving(Streams streams) throws IOException, InterruptedException {
         JsonNode swarm = streams.swarm();
         List<String> serving = Streams.in(swarm, "serving");
-        assertFalse(serving.isEmpty(), swarm::toString);
-        return serving.get(random.nextInt(serving.size()));
+assertFalse(serving.isEmpty(), swarm::toString);
+List<String> byStage = coordinator.last("swarm_ready").path("stages").findValuesAsString("node");
+serving.sort(Comparator.comparingInt(byStage::indexOf));
+return serving.get(random.nextInt(serving.size()));
     }
 
     private void signal(String name, String node) throws IOException, InterruptedException {

@@ -65,7 +65,7 @@ final class RecoveryIT {
 
     @Test
     void answersSurviveTheirStages() throws Exception {
-        long seed = new Random().nextLong();
+        long seed = RunSeed.of(getClass());
         var random = new Random(seed);
         Path seeds = directory.resolve("seeds");
         var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());

@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import java.util.Comparator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
@@ -43,7 +44,7 @@ final class SelfHealingIT {
 
     @Test
     void everyShardKeepsItsCopiesThoughNodesAreKilled() throws Exception {
-        long seed = new Random().nextLong();
+        long seed = RunSeed.of(getClass());
         var random = new Random(seed);
         Path seeds = directory.resolve("seeds");
         var split = program.run(
@@ -78,7 +79,7 @@ final class SelfHealingIT {
                 Streams.UnderWay answers = streams.begin(STREAMS);
                 answers.awaitAll();
                 var ids = new ArrayList<>(nodes.keySet());
-                ids.sort(null);
+                ids.sort(Comparator.comparing(id -> nodes.get(id).name));
                 nodes.remove(ids.get(random.nextInt(ids.size()))).kill();
                 assertEquals(undisturbed, answers.texts(), () -> "seed " + seed + "\n" + coordinator.said());
                 streams.awaitSwarm(SelfHealingIT::hasAllCopies);

@@ -36,7 +36,7 @@ final class StandbyIT {
     private Program.Running first;
     private Program.Running second;
 
-    private final long seed = new Random().nextLong();
+    private final long seed = RunSeed.of(getClass());
     private final Random random = new Random(seed);
 
     /** Lines of all answers until something happens: at most a third of them. */

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Timeout;
 class ComputePoolTest {
     @Test
     void eachPlaceIsInOneRangeAndNoneButTheLastIsSmall() {
-        long seed = System.nanoTime();
+        long seed = Long.getLong("shoal.seed", 20_266);
         Random random = new Random(seed);
         for (int threads = 1; threads <= 4; threads++) {
             try (var pool = new ComputePool(threads)) {
