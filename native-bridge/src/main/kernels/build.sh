@@ -28,6 +28,7 @@ done
 echo "kernels: compiling$(echo "$todo" | wc -w | tr -d '\n') sources with nvcc"
 printf '%s\n' $todo | xargs -n 1 -P 2 sh -c '
   nvcc --ptx -arch=compute_80 --fmad=false -o "$1/$$.part" "${2%:*}" && mv "$1/$$.part" "$1/${2##*:}.ptx"' compile "$out" || {
-  echo "kernels: nvcc here does not compile them; NVRTC will, where they are used" >&2
+  echo "kernels: nvcc here does not compile them; without their PTX, CUDA needs NVRTC at run time" >&2
   rm -f "$out"/*.part
+  exit 1
 }

@@ -16,6 +16,8 @@ import shoal.codec.gguf.GgmlType;
 class NvrtcTest {
     private static Nvrtc compiler() {
         Nvrtc found = Nvrtc.find();
+        String named = System.getenv().getOrDefault(Nvrtc.ENVIRONMENT, "");
+        assertTrue(found != null || named.isEmpty(), "SHOAL_NVRTC names " + named + ", which cannot be loaded");
         assumeTrue(found != null, "no NVRTC here; SHOAL_NVRTC may name its file");
         return found;
     }
