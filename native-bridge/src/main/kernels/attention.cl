@@ -48,6 +48,11 @@ FUNCTION float value_of(GLOBAL const uchar *values, int slot, int c, int head_si
     return HALF_AT(start) * (float)(signed char)start[2 + c % PART];
 }
 
+/* A value beyond F16 is stored as NaN, which reaches the stage's results. An infinite key could vanish in the softmax instead. */
+FUNCTION float half_or_nan(float value) {
+    return fabs(value) < 65520.0f ? value : BITS_TO_FLOAT(0x7fc00000u);
+}
+
 #define STORE_PARAMETERS                                                                                                            \
     GLOBAL const float *keys, GLOBAL const float *values, GLOBAL uchar *cache, GLOBAL const int *batch, int tokens, int kv_heads,   \
             int head_size, int count
@@ -72,8 +77,8 @@ FUNCTION void store(STORE_PARAMETERS, const int type) {
         ((GLOBAL float *)key)[c * PAGE + slot] = keys[i];
         ((GLOBAL float *)value)[c] = values[i];
     } else {
-        HALF_TO(keys[i], key + 2 * (c * PAGE + slot));
-        HALF_TO(values[i], value + 2 * c);
+        HALF_TO(half_or_nan(keys[i]), key + 2 * (c * PAGE + slot));
+        HALF_TO(half_or_nan(values[i]), value + 2 * c);
     }
 }
 
@@ -106,12 +111,12 @@ KERNEL void store_q8_0(STORE_PARAMETERS) {
     value = cache + head_at(batch + batch[tokens + token], batch[token], kv_heads, kv_heads + head, head_size, CACHE_Q8_0)
             + slot * head_bytes(head_size, CACHE_Q8_0) + block * VALUE_BLOCK;
     greatest = greatest_of(keys);
-    HALF_TO(greatest / 127.0f, key + 2 * slot);
+    HALF_TO(half_or_nan(greatest / 127.0f), key + 2 * slot);
     for (int k = 0; k < PART; k++) {
         key[2 * PAGE + k * PAGE + slot] = (uchar)(level_of(keys[k], greatest) & 255);
     }
     greatest = greatest_of(values);
-    HALF_TO(greatest / 127.0f, value);
+    HALF_TO(half_or_nan(greatest / 127.0f), value);
     for (int k = 0; k < PART; k++) {
         value[2 + k] = (uchar)(level_of(values[k], greatest) & 255);
     }

@@ -10,7 +10,9 @@
 FUNCTION float greatest_of(GLOBAL const float *values) {
     float greatest = 0.0f;
     for (int i = 0; i < PART; i++) {
-        greatest = fmax(greatest, fabs(values[i]));
+        float magnitude = fabs(values[i]);
+        /* fmax would drop a NaN, and the rounded values would look sound. */
+        greatest = magnitude > greatest || magnitude != magnitude ? magnitude : greatest;
     }
     return greatest < 1e-30f ? 0.0f : greatest;
 }

@@ -10,16 +10,30 @@
 
 #if defined(TYPE_F16)
 #define multiply_half multiply_f16
-/* Two values side by side. What F16 has no room for becomes its greatest. */
-FUNCTION uint pair_of(float low, float high) {
-    low = low > 65504.0f ? 65504.0f : low < -65504.0f ? -65504.0f : low;
-    high = high > 65504.0f ? 65504.0f : high < -65504.0f ? -65504.0f : high;
-    return pair_f16(low, high);
+FUNCTION uint pair_of(float low, float high) { return pair_f16(low, high); }
+/* The power of two by which a token's activations are divided so that the greatest fits F16; its sums are multiplied by it again. */
+FUNCTION float token_scale(float greatest) {
+    return greatest > 65504.0f ? BITS_TO_FLOAT((FLOAT_TO_BITS(greatest) & 0x7f800000u) - (14u << 23)) : 1.0f;
 }
 #else
 #define multiply_half multiply_bf16
 FUNCTION uint pair_of(float low, float high) { return pair_bf16(low, high); }
+FUNCTION float token_scale(float greatest) { return 1.0f; }
 #endif
+
+/* The greatest value among each run of so many lanes, a power of two. The whole warp must call it. */
+FUNCTION float greatest_among(float value, int lanes) {
+    for (int distance = 1; distance < lanes; distance *= 2) {
+        value = fmax(value, __shfl_xor_sync(ALL_LANES, value, distance));
+    }
+    return value;
+}
+
+/* Rounds two neighbouring activations times a factor, and raises *greatest to their magnitudes. */
+FUNCTION uint scaled_pair(const float *values, float factor, float *greatest) {
+    *greatest = fmax(*greatest, fmax(fabs(values[0]), fabs(values[1])));
+    return pair_of(values[0] * factor, values[1] * factor);
+}
 
 /* ------------------------------------------------------------------------------------------------------- up to 16 tokens */
 
@@ -35,10 +49,11 @@ typedef struct {
     uchar bytes[FEW_STEPS][FEW_ROWS][FEW_ROOM];
 } FewRoom;
 
-/* sums: as multiply_half has them, FEW_ROWS rows with up to FEW_TOKENS tokens. room: of this warp. */
+/* One pass of multiply_few. factors and greatest: of this lane's two tokens, as scaled_pair takes them. */
 template <class Rows>
-FUNCTION void multiply_few(
-        const uchar *weights, const float *values, int first_row, int rows, int columns, Rows in_rows, FewRoom *room, float *sums) {
+FUNCTION void few_pass(
+        const uchar *weights, const float *values, int first_row, int rows, int columns, Rows in_rows, FewRoom *room,
+        const float *factors, float *greatest, float *sums) {
     int lane = ITEM(0) % WARP;
     int r = lane / 4;
     int steps = (columns + FEW_COLUMNS - 1) / FEW_COLUMNS;
@@ -78,12 +93,12 @@ FUNCTION void multiply_few(
                     const uchar *here = room->bytes[step % FEW_STEPS][r] + 2 * (k + 2 * (lane % 4));
                     uint a[4] = {0, 0, 0, 0};
                     if (low) {
-                        a[0] = pair_of(low[c], low[c + 1]);
-                        a[2] = pair_of(low[c + 8], low[c + 9]);
+                        a[0] = scaled_pair(low + c, factors[0], greatest);
+                        a[2] = scaled_pair(low + c + 8, factors[0], greatest);
                     }
                     if (high) {
-                        a[1] = pair_of(high[c], high[c + 1]);
-                        a[3] = pair_of(high[c + 8], high[c + 9]);
+                        a[1] = scaled_pair(high + c, factors[1], greatest + 1);
+                        a[3] = scaled_pair(high + c + 8, factors[1], greatest + 1);
                     }
                     multiply_half(sums, a, *(const uint *)here, *(const uint *)(here + 16));
                 }
@@ -91,6 +106,31 @@ FUNCTION void multiply_few(
         }
         __syncwarp();
     }
+}
+
+/*
+ * sums: as multiply_half has them, FEW_ROWS rows with up to FEW_TOKENS tokens. room: of this warp. Activations beyond F16 are rare, so
+ * the first pass takes them unscaled and finds their greatest on the way; a second pass runs only if a token needs a scale.
+ */
+template <class Rows>
+FUNCTION void multiply_few(
+        const uchar *weights, const float *values, int first_row, int rows, int columns, Rows in_rows, FewRoom *room, float *sums) {
+    float factors[2] = {1.0f, 1.0f};
+    float greatest[2] = {0.0f, 0.0f};
+    few_pass(weights, values, first_row, rows, columns, in_rows, room, factors, greatest, sums);
+#if defined(TYPE_F16)
+    if (token_scale(greatest_among(fmax(greatest[0], greatest[1]), WARP)) != 1.0f) {
+        float scales[2];
+        for (int i = 0; i < 2; i++) {
+            scales[i] = token_scale(greatest_among(greatest[i], 4)); /* four lanes share a token's columns */
+            factors[i] = 1.0f / scales[i];
+        }
+        few_pass(weights, values, first_row, rows, columns, in_rows, room, factors, greatest, sums);
+        for (int i = 0; i < 4; i++) {
+            sums[i] *= scales[i / 2];
+        }
+    }
+#endif
 }
 
 /* Groups: dimension 0 over FEW_WARPS * FEW_ROWS rows, 1 over FEW_TOKENS tokens. */
@@ -195,7 +235,7 @@ FUNCTION void copy_step(
     }
 }
 
-/* levels: the activations as tensor_round gives them. Groups: dimension 0 over SIDE rows, 1 over SIDE tokens. */
+/* levels and scales: the activations as tensor_round gives them. Groups: dimension 0 over SIDE rows, 1 over SIDE tokens. */
 KERNEL void tensor_many(DENSE_PARAMETERS) {
     __shared__ __align__(16) uchar rooms[STEPS][2][SIDE * STEP_COLUMNS * 2];
     int lane = ITEM(0) % WARP;
@@ -264,18 +304,28 @@ KERNEL void tensor_many(DENSE_PARAMETERS) {
                 int row = first_row + own_row + 8 * n + lane % 4 * 2 + i % 2;
                 if (token < tokens && row < rows) {
                     float *to = out + (wide)token * rows + row;
-                    *to = result(sums[m][n][i], bias, row, to, flags);
+                    *to = result(sums[m][n][i] * scales[token], bias, row, to, flags);
                 }
             }
         }
     }
 }
 
-/* Rounds activations for tensor_many, as tensor_few rounds them. One work-item per pair of values. */
-KERNEL void tensor_round(const float *values, uint *pairs, int count) {
-    int i = GROUP(0) * ITEMS(0) + ITEM(0);
-    if (i < count) {
-        pairs[i] = pair_of(values[2 * i], values[2 * i + 1]);
+/* Rounds activations for tensor_many, as tensor_few rounds them. A group is one warp and takes one token. */
+KERNEL void tensor_round(const float *values, uint *pairs, float *scales, int columns) {
+    const float *row = values + (wide)GROUP(0) * columns;
+    float greatest = 0.0f;
+    float scale, factor;
+    for (int c = ITEM(0); c < columns; c += WARP) {
+        greatest = fmax(greatest, fabs(row[c]));
+    }
+    scale = token_scale(greatest_among(greatest, WARP));
+    factor = 1.0f / scale;
+    for (int i = ITEM(0); i < columns / 2; i += WARP) {
+        pairs[(wide)GROUP(0) * (columns / 2) + i] = pair_of(row[2 * i] * factor, row[2 * i + 1] * factor);
+    }
+    if (ITEM(0) == 0) {
+        scales[GROUP(0)] = scale;
     }
 }
 

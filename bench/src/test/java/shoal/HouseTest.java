@@ -243,12 +243,15 @@ class HouseTest {
                 "bench",
                 "bench.gpu",
                 "bench.micro",
+                "bench.precision",
                 "bench.race",
                 "bench.report",
                 "bench.scale",
                 "bench.serving",
                 "verticles.cli");
         may("bench.report");
+        may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
+        may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
         may("bench.scale", "bench.report", "codec.swarm.world");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");

@@ -7,6 +7,7 @@ import picocli.CommandLine.Spec;
 import shoal.bench.gpu.GpuCommand;
 import shoal.bench.micro.HashCommand;
 import shoal.bench.micro.MatMulCommand;
+import shoal.bench.precision.PrecisionCommand;
 import shoal.bench.race.BandwidthCommand;
 import shoal.bench.race.EngineCommand;
 import shoal.bench.race.TransferCommand;
@@ -26,6 +27,7 @@ import shoal.verticles.cli.Relaunch;
             GpuCommand.class,
             HashCommand.class,
             MatMulCommand.class,
+            PrecisionCommand.class,
             SwarmCommand.class,
             ServingCommand.class
         })

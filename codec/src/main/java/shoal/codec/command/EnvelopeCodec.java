@@ -2,8 +2,10 @@ package shoal.codec.command;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -235,6 +237,10 @@ public final class EnvelopeCodec {
                             .put("weights", speed.weights())
                             .put("bytes_per_second", speed.bytesPerSecond())
                             .put("may_reach", speed.mayReach());
+                }
+                if (!has.activations().equals(ActivationType.BASELINE)) {
+                    ArrayNode activations = capabilities.putArray("activations");
+                    has.activations().stream().sorted().forEach(type -> activations.add(type.name()));
                 }
             }
             case Result.RoundTrips trips -> {
@@ -642,7 +648,15 @@ public final class EnvelopeCodec {
                                         speed.text("weights"),
                                         speed.longValue("bytes_per_second"),
                                         speed.longValue("may_reach")))
-                        : List.of());
+                        : List.of(),
+                has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE);
+    }
+
+    /** Skips names that only a later version knows. */
+    private static Set<ActivationType> activationTypes(List<String> names) {
+        return Arrays.stream(ActivationType.values())
+                .filter(type -> names.contains(type.name()))
+                .collect(Collectors.toSet());
     }
 
     private static Result.HeldCopies copies(Fields task) {
@@ -784,7 +798,7 @@ public final class EnvelopeCodec {
                     return type;
                 }
             }
-            throw wrong(key, "F32 or F16");
+            throw wrong(key, "one of " + Arrays.toString(ActivationType.values()));
         }
 
         Fields object(String key) {

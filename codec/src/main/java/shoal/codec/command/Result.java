@@ -4,12 +4,14 @@ import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
 /** What a machine answers when it has done as asked. */
@@ -47,6 +49,7 @@ public sealed interface Result {
      * @param pid of the process, 0 if unknown
      * @param devices that layers could run on beside the CPU
      * @param speeds how fast it was measured to be, for each type of weights that it has run
+     * @param activations the encodings that it can send and receive
      */
     record Capabilities(
             @Nullable Integer shardId,
@@ -62,13 +65,49 @@ public sealed interface Result {
             long pid,
             Contact contact,
             List<ComputeDevice> devices,
-            List<Speed> speeds)
+            List<Speed> speeds,
+            Set<ActivationType> activations)
             implements Result {
         public Capabilities {
+            activations = Set.copyOf(activations);
             speeds = List.copyOf(speeds);
             devices = List.copyOf(devices);
             loaded = List.copyOf(loaded);
             onDisk = List.copyOf(onDisk);
+        }
+
+        /** Describes a node that knows only the baseline encodings of activations. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    ActivationType.BASELINE);
         }
 
         /** The same, but for how fast it is. */
@@ -87,7 +126,8 @@ public sealed interface Result {
                     pid,
                     contact,
                     devices,
-                    others);
+                    others,
+                    activations);
         }
     }
 

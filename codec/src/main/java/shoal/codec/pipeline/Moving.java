@@ -1,11 +1,11 @@
 package shoal.codec.pipeline;
 
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Stream;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
@@ -28,7 +28,8 @@ public final class Moving {
      *
      * @param best the planner's answer to the question
      */
-    public static @Nullable PlacementPlan choose(PlacementPlanner.Question question, PlacementPlan best, Placement now) {
+    public static @Nullable PlacementPlan choose(
+            PlacementPlanner.Question question, PlacementPlan best, Placement now) {
         if (isWorth(question, best, now)) {
             return best;
         }
@@ -43,7 +44,8 @@ public final class Moving {
                 .sorted(Comparator.comparingLong(Moving::nanos))
                 .limit(planned.size() - present.size());
         try {
-            PlacementPlan wider = PlacementPlanner.place(question.among(Stream.concat(kept, added).toList()));
+            PlacementPlan wider = PlacementPlanner.place(
+                    question.among(Stream.concat(kept, added).toList()));
             return isWorth(question, wider, now) ? wider : null;
         } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
             return null;

@@ -140,11 +140,11 @@ public final class PlacementPlanner {
         /** The same, with each node seen otherwise. */
         Question at(UnaryOperator<Candidate> as) {
             return among(candidates.stream().map(as).toList());
-}
+        }
 
-/** The same question for other nodes. */
-Question among(List<Candidate> nodes) {
-return new Question(partBytes, nodes, coordinator, links, sequences, keep);
+        /** The same question for other nodes. */
+        Question among(List<Candidate> nodes) {
+            return new Question(partBytes, nodes, coordinator, links, sequences, keep);
         }
     }
 

@@ -1,15 +1,29 @@
 package shoal.codec.wire;
 
+import java.util.Set;
 import shoal.codec.base.MalformedException;
 
 /** How activations are written on the wire, little-endian. */
 public enum ActivationType {
-    /** 4 bytes a value: exact, for proofs. */
+    /** 4 bytes a value: exact. */
     F32(0),
-    /** IEEE half precision: 2 bytes a value. */
+    /** IEEE half precision: 2 bytes a value. It overflows beyond 65,504; only older coordinators ask for it. */
     F16(1),
-    /** Blocks of 32 values of a row: an F16 scale, then 32 levels of a byte each (GGML's Q8_0). Rows must have whole blocks. */
-    Q8_0(2);
+    /** Blocks of 32 values of a row: an F16 scale, then 32 levels of a byte each (GGML's Q8_0). Only older coordinators ask for it. */
+    Q8_0(2),
+    /** Each row has an F32 scale, then its values divided by that scale as {@link #F16}. */
+    F16_SCALED(3),
+    /** Each row has an F32 scale, its values divided by that scale as {@link #Q8_0}, and then its largest values exactly. */
+    Q8_0_OUTLIERS(4);
+
+    /** The types that every node of {@code shoal/1} knows. A node lists further ones in its capabilities. */
+    public static final Set<ActivationType> BASELINE = Set.of(F32, F16, Q8_0);
+
+    /** An outlier is a u32 column and an F32 value. */
+    static final int OUTLIER_BYTES = Integer.BYTES + Float.BYTES;
+
+    private static final int VALUES_PER_OUTLIER = 64;
+    private static final int MIN_OUTLIERS = 4;
 
     /** Values that share a scale. */
     public static final int BLOCK = 32;
@@ -24,18 +38,25 @@ public enum ActivationType {
         return number;
     }
 
-    /** @param values of whole rows */
+    /** How many values of a row {@link #Q8_0_OUTLIERS} keeps exactly. */
+    static int outliers(int width) {
+        return Math.max(MIN_OUTLIERS, width / VALUES_PER_OUTLIER);
+    }
+
+    /** @param values of one row; for the {@link #BASELINE} types also of several */
     public int sizeBytes(int values) {
         return switch (this) {
             case F32 -> Math.multiplyExact(4, values);
             case F16 -> Math.multiplyExact(2, values);
             case Q8_0 -> Math.multiplyExact(2 + BLOCK, values / BLOCK);
+            case F16_SCALED -> Float.BYTES + F16.sizeBytes(values);
+            case Q8_0_OUTLIERS -> Float.BYTES + Q8_0.sizeBytes(values) + OUTLIER_BYTES * outliers(values);
         };
     }
 
     /** Whether rows of so many values can be written so. */
     public boolean fits(int hiddenSize) {
-        return this != Q8_0 || hiddenSize % BLOCK == 0;
+        return (this != Q8_0 && this != Q8_0_OUTLIERS) || hiddenSize % BLOCK == 0;
     }
 
     public static ActivationType ofNumber(long number) {
@@ -44,6 +65,6 @@ public enum ActivationType {
                 return type;
             }
         }
-        throw new MalformedException("activation type is " + number + ", allowed 0..2");
+        throw new MalformedException("activation type is " + number + ", allowed 0.." + (values().length - 1));
     }
 }

@@ -101,7 +101,7 @@ final class NoisySpeedsTest {
                 if (second % LOOK_SECONDS == 0) {
                     PlacementPlanner.Question question = question();
                     PlacementPlan plan = Moving.choose(question, PlacementPlanner.place(question), now);
-if (plan != null) {
+                    if (plan != null) {
                         now = plan.placement();
                         moves++;
                     }
@@ -158,14 +158,22 @@ if (plan != null) {
         var world = new World(random, 3, 2, 3);
         int thaw = random.nextInt(1, 200);
         world.run(0, thaw, () -> {});
-        int spare = IntStream.range(0, 3).filter(node -> !world.computes(node)).findFirst().orElseThrow();
-        Standing standing = new Standing(world.now.nodesByShard()).with(0, id(spare)).with(1, id(spare));
+        int spare = IntStream.range(0, 3)
+                .filter(node -> !world.computes(node))
+                .findFirst()
+                .orElseThrow();
+        Standing standing =
+                new Standing(world.now.nodesByShard()).with(0, id(spare)).with(1, id(spare));
         Standing parted = standing.computedBy(standing.ways().get(1));
         Standing frozen = parted.without(parted.computing().getLast());
         assertEquals(List.of(id(spare), id(spare)), frozen.computing(), "seed " + seed);
         world.now = new Placement(frozen.holders());
 
-        world.run(thaw, thaw + 300, () -> assertEquals(2, IntStream.range(0, 3).filter(world::computes).count(), "seed " + seed));
+        world.run(
+                thaw,
+                thaw + 300,
+                () -> assertEquals(
+                        2, IntStream.range(0, 3).filter(world::computes).count(), "seed " + seed));
         assertEquals(1, world.moves, "seed " + seed);
     }
 

@@ -4,17 +4,14 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
-import java.util.List;
 import java.util.function.Consumer;
-import shoal.bridge.kernel.SequenceMemory;
+import java.util.function.ObjIntConsumer;
 import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
-import shoal.codec.base.LayerRange;
 
 /**
  * How well a model foretells a text: e to the mean of -ln p over its tokens. Counted as llama.cpp's llama-perplexity does: the text's
@@ -31,6 +28,14 @@ public final class Perplexity {
      */
     public record Estimate(int chunks, int allChunks, int tokens, double value, double error) {}
 
+    /**
+     * How the model is cut, to measure what an encoding between stages costs.
+     *
+     * @param stages how many, of about equally many layers
+     * @param between gets the F32 rows that pass from one stage to the next and their number, and may change them
+     */
+    public record Pipeline(int stages, ObjIntConsumer<MemorySegment> between) {}
+
     private Perplexity() {}
 
     /**
@@ -44,6 +49,18 @@ public final class Perplexity {
     public static Estimate of(
             TensorSource source,
             StageSettings settings,
+            String text,
+            int context,
+            int maxChunks,
+            Consumer<Estimate> running) {
+        return of(source, settings, new Pipeline(1, (_, _) -> {}), text, context, maxChunks, running);
+    }
+
+    /** Measures the same through several stages. */
+    public static Estimate of(
+            TensorSource source,
+            StageSettings settings,
+            Pipeline pipeline,
             String text,
             int context,
             int maxChunks,
@@ -65,10 +82,9 @@ public final class Perplexity {
         double squares = 0;
         int count = 0;
         Estimate estimate = new Estimate(0, chunks, 0, Double.NaN, Double.NaN);
-        var whole = new LayerRange(0, config.layers() - 1);
         var ownContext =
                 new StageSettings(settings.kernels(), context, settings.cacheType()); // as LongRoPE minds its length
-        try (Stage stage = Architectures.open(source, whole, ownContext);
+        try (var chain = new StageChain(source, ownContext, pipeline);
                 Arena arena = Arena.ofShared()) {
             MemorySegment logits = arena.allocate((long) BATCH * config.vocabulary() * Float.BYTES, 64);
             for (int chunk = 0; chunk < chunks; chunk++) {
@@ -77,22 +93,18 @@ public final class Perplexity {
                 if (begin.length > 0) {
                     shown[0] = begin[0];
                 }
-                try (SequenceMemory sequence = stage.openSequence()) {
-                    int half = context / 2;
-                    run(stage, sequence, shown, 0, half, Batch.Wanted.NONE, logits);
-                    for (int from = half; from < context; from += BATCH) {
-                        int to = Math.min(context, from + BATCH);
-                        run(stage, sequence, shown, from, to, Batch.Wanted.ALL, logits);
-                        for (int at = from; at < Math.min(to, context - 1); at++) {
-                            double surprise = surprise(
-                                    logits,
-                                    (long) (at - from) * config.vocabulary(),
-                                    config.vocabulary(),
-                                    part[at + 1]);
-                            sum += surprise;
-                            squares += surprise * surprise;
-                            count++;
-                        }
+                chain.restart();
+                int half = context / 2;
+                chain.append(Arrays.copyOf(shown, half), Batch.Wanted.NONE, logits);
+                for (int from = half; from < context; from += BATCH) {
+                    int to = Math.min(context, from + BATCH);
+                    chain.append(Arrays.copyOfRange(shown, from, to), Batch.Wanted.ALL, logits);
+                    for (int at = from; at < Math.min(to, context - 1); at++) {
+                        double surprise = surprise(
+                                logits, (long) (at - from) * config.vocabulary(), config.vocabulary(), part[at + 1]);
+                        sum += surprise;
+                        squares += surprise * surprise;
+                        count++;
                     }
                 }
                 estimate = estimate(chunk + 1, chunks, count, sum, squares);
@@ -100,22 +112,6 @@ public final class Perplexity {
             }
         }
         return estimate;
-    }
-
-    private static void run(
-            Stage stage,
-            SequenceMemory sequence,
-            int[] tokens,
-            int from,
-            int to,
-            Batch.Wanted wanted,
-            MemorySegment logits) {
-        int[] part = Arrays.copyOfRange(tokens, from, to);
-        stage.run(
-                new Batch(List.of(new Batch.Slice(sequence, from, part.length, wanted)), new Batch.Input.Tokens(part)),
-                wanted == Batch.Wanted.NONE
-                        ? MemorySegment.NULL
-                        : logits.asSlice(0, (long) part.length * stage.outputWidth() * Float.BYTES));
     }
 
     /** -ln of the probability of one token, by the logits of a row that starts at an index. */

@@ -1,5 +1,7 @@
 package shoal.bridge.kernel;
 
+import java.util.Locale;
+
 /** How keys and values are kept. Attention reads them back as F32 and computes in F32. */
 public enum CacheType {
     F32,
@@ -18,6 +20,12 @@ public enum CacheType {
             case F16 -> (long) Short.BYTES * headSize;
             case Q8_0 -> (long) headSize / BLOCK * (Short.BYTES + BLOCK);
         };
+    }
+
+    /** Says, with the remedy, that keys or values did not fit this type. */
+    public String overflowMessage() {
+        return "keys or values are too large for a KV cache of " + name().toLowerCase(Locale.ROOT)
+                + "; pass --cache-type f32, or set compute.cache=f32 on the nodes";
     }
 
     /** @throws IllegalArgumentException naming those that there are */

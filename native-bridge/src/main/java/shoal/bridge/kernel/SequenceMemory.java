@@ -25,6 +25,11 @@ public interface SequenceMemory extends AutoCloseable {
     /** What a position leaves behind. */
     CacheShape shape();
 
+    /** Whether a key or value that is too large for the cache shows only later, as NaN in the results. A device cannot throw. */
+    default boolean mayOverflowUnnoticed() {
+        return shape().type() != CacheType.F32;
+    }
+
     /**
      * Copies keys and values of the positions that are asked for.
      *

@@ -130,16 +130,16 @@ public final class Stage implements AutoCloseable {
      * rows of logits, whole or as {@link TopLogits}; F32 little-endian.
      *
      * @throws IllegalArgumentException past the context length, naming both numbers, and if anything does not fit
-     * @throws MalformedException if a result is no finite number, naming the tensor that is damaged
+     * @throws MalformedException if a result is no finite number, naming the cause
      */
     public void run(Batch batch, MemorySegment output) {
         try {
             compiled.run(checked(batch, output));
         } catch (NoNumberException _) {
-            throw notFinite(!isInputFinite(batch), range.count());
+            throw notFinite(batch.slices().getFirst().sequence(), !isInputFinite(batch), range.count());
         }
         if (!isFinite(output, outputBytes(batch))) {
-            throw notFinite(!isInputFinite(batch), range.count());
+            throw notFinite(batch.slices().getFirst().sequence(), !isInputFinite(batch), range.count());
         }
     }
 
@@ -148,16 +148,18 @@ public final class Stage implements AutoCloseable {
         private final MemorySegment output;
         private final long outputBytes;
         private final boolean isInputFinite;
+        private final SequenceMemory cache;
         private final PausedBatch paused;
 
         private Waiting(Batch batch, MemorySegment output, int layers) {
             this.output = output;
+            cache = batch.slices().getFirst().sequence();
             outputBytes = outputBytes(batch);
             isInputFinite = isInputFinite(batch);
             try {
                 paused = compiled.begin(checked(batch, output), layers);
             } catch (NoNumberException _) {
-                throw notFinite(!isInputFinite, layers);
+                throw notFinite(cache, !isInputFinite, layers);
             }
             look();
         }
@@ -177,14 +179,14 @@ public final class Stage implements AutoCloseable {
             try {
                 paused.goOn(layers);
             } catch (NoNumberException _) {
-                throw notFinite(!isInputFinite, layers);
+                throw notFinite(cache, !isInputFinite, layers);
             }
             look();
         }
 
         private void look() {
             if (isDone() && !isFinite(output, outputBytes)) {
-                throw notFinite(!isInputFinite, range.count());
+                throw notFinite(cache, !isInputFinite, range.count());
             }
         }
     }
@@ -225,13 +227,21 @@ public final class Stage implements AutoCloseable {
     }
 
     /** @param layers how many of the first ones were to be computed: their weights are here */
-    private MalformedException notFinite(boolean cameIn, int layers) {
-        return new MalformedException(
-                cameIn
-                        ? "what layers " + range + " were given to go on with is no finite number; the stage before"
-                                + " them has damaged weights or a fault"
-                        : WeightCheck.explain(
-                                source, config, new LayerRange(range.first(), range.first() + layers - 1)));
+    private MalformedException notFinite(SequenceMemory cache, boolean cameIn, int layers) {
+        if (cameIn) {
+            // Every stage checks its own results, so damaged weights would have been reported there.
+            return new MalformedException(
+                    "the input of layers " + range + " is not finite; check the machine that sent it");
+        }
+        var computed = new LayerRange(range.first(), range.first() + layers - 1);
+        String damage = WeightCheck.findDamage(source, config, computed);
+        if (damage != null) {
+            return new MalformedException(damage);
+        }
+        String orCache =
+                cache.mayOverflowUnnoticed() ? ", or " + cache.shape().type().overflowMessage() : "";
+        return new MalformedException("the results of layers " + computed
+                + " are no finite numbers, though all weights are: they grow beyond what fits in 32 bits" + orCache);
     }
 
     /** Zero times a finite number is zero, times anything else it is NaN: one sum tells of all. */

@@ -1,6 +1,7 @@
 package shoal.bridge.model;
 
 import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.scalar.Dequantizer;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.LayerRange;
@@ -12,8 +13,8 @@ final class WeightCheck {
 
     private WeightCheck() {}
 
-    /** One line that says which tensor of a range's is damaged and where, or that none is. */
-    static String explain(TensorSource source, ModelConfig config, LayerRange range) {
+    /** One line that says which tensor of a range's is damaged and where, or null if none is. */
+    static @Nullable String findDamage(TensorSource source, ModelConfig config, LayerRange range) {
         for (TensorInfo tensor : source.header().tensors()) {
             if (StageMemory.isNeeded(tensor.name(), source.header(), config, range)) {
                 String found = firstBad(tensor, source.tensor(tensor));
@@ -22,11 +23,10 @@ final class WeightCheck {
                 }
             }
         }
-        return "the results of layers " + range + " are no finite numbers, though all weights are:"
-                + " they grow beyond what fits in 32 bits";
+        return null;
     }
 
-    private static @org.jspecify.annotations.Nullable String firstBad(TensorInfo tensor, MemorySegment bytes) {
+    private static @Nullable String firstBad(TensorInfo tensor, MemorySegment bytes) {
         Dequantizer dequantizer = ScalarOperations.dequantizer(tensor.type());
         long count = tensor.elementCount();
         float[] values = new float[(int) Math.min(PART, count)];

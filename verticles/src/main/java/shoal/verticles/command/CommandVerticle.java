@@ -7,6 +7,7 @@ import io.vertx.core.eventbus.ReplyFailure;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -16,6 +17,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -171,6 +173,7 @@ public final class CommandVerticle extends VerticleBase {
                 ProcessHandle.current().pid(),
                 endpoint.contact(),
                 machine.devices(),
-                machine.speeds().get());
+                machine.speeds().get(),
+                Set.of(ActivationType.values()));
     }
 }

@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -188,7 +187,12 @@ public record Profile(
             boolean spares,
             boolean standby) {
         public ActivationType activationType() {
-            return ActivationType.valueOf(activations.toUpperCase(Locale.ROOT));
+            return switch (activations) {
+                case "f32" -> ActivationType.F32;
+                case "f16" -> ActivationType.F16_SCALED;
+                case "q8_0" -> ActivationType.Q8_0_OUTLIERS;
+                default -> throw new IllegalStateException("the schema does not allow activations " + activations);
+            };
         }
     }
 

@@ -365,7 +365,7 @@ final class Generations implements Served.Wires {
     @Override
     public ActivationType activations(Model model) {
         ActivationType wanted = profile.coordinator().activationType();
-        return wanted.fits(model.config().hidden()) ? wanted : ActivationType.F16;
+        return wanted.fits(model.config().hidden()) ? wanted : ActivationType.F16_SCALED;
     }
 
     /** One stream to each node, for all that goes to stages. */

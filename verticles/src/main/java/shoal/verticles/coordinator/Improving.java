@@ -74,18 +74,21 @@ final class Improving {
         members.refresh()
                 .compose(_ -> placing.improve(known, members.working(), through))
                 .onSuccess(found -> {
-Placing.Planned planned = found.better();
-if (planned == null) {
-return;
-}
+                    Placing.Planned planned = found.better();
+                    if (planned == null) {
+                        return;
+                    }
                     Placement better = planned.plan().placement();
-                    if (moves.movable() == through && !better.equals(refused) ) {
+                    if (moves.movable() == through && !better.equals(refused)) {
                         refused = better; // unless it works, it is not tried again
                         moves.move(holdings.cutAs(planned), planned.computing(), "that is faster");
                     }
                 })
                 .onFailure(stays -> LOG.debug("no better placement: {}", stays.getMessage()))
-                .onComplete(done -> lookAgainIn(done.succeeded() ? PLANNING_SHARE * done.result().searchNanos() / 1_000_000 : LOOK_AGAIN_MILLIS));
+                .onComplete(done -> lookAgainIn(
+                        done.succeeded()
+                                ? PLANNING_SHARE * done.result().searchNanos() / 1_000_000
+                                : LOOK_AGAIN_MILLIS));
     }
 
     private void lookAgainIn(long millis) {

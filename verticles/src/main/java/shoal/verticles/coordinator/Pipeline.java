@@ -3,22 +3,40 @@ package shoal.verticles.coordinator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 
 /** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
 record Pipeline(Epoch epoch, List<Hop> hops) {
     /** One stage. */
-    record Hop(ModelManifest.Shard shard, Contact node, String kernels) {}
+    record Hop(ModelManifest.Shard shard, Contact node, String kernels, Set<ActivationType> activations) {}
 
     Pipeline {
         hops = List.copyOf(hops);
+    }
+
+    /** The encoding in which a stage sends: the wanted one if its node and the next both know it, and otherwise F32, which is always safe. */
+    ActivationType sentBy(int stage, ActivationType wanted) {
+        boolean known = stage + 1 < hops.size()
+                && hops.get(stage).activations().contains(wanted)
+                && hops.get(stage + 1).activations().contains(wanted);
+        return known ? wanted : ActivationType.F32;
+    }
+
+    /** The layers after which activations are rounded. Pipelines that differ in these can give different tokens. */
+    List<Integer> roundedAfter(ActivationType wanted) {
+        return IntStream.range(0, hops.size())
+                .filter(stage -> sentBy(stage, wanted) != ActivationType.F32)
+                .mapToObj(stage -> hops.get(stage).shard().layers().last())
+                .toList();
     }
 
     boolean runsOn(NodeId node) {

@@ -84,7 +84,7 @@ final class Placing {
         }
 
         /** Returns a plan that is clearly better than the present pipeline, or null. */
-private @Nullable PlacementPlan betterThan(Pipeline now) {
+        private @Nullable PlacementPlan betterThan(Pipeline now) {
             var byPart = new ArrayList<List<NodeId>>();
             for (LayerRange part : parts) {
                 now.hops().stream()
@@ -92,7 +92,9 @@ private @Nullable PlacementPlan betterThan(Pipeline now) {
                         .findFirst()
                         .ifPresent(hop -> byPart.add(List.of(hop.node().id())));
             }
-            return byPart.size() == parts.size() ? Moving.choose(question, plan, new Placement(byPart)) : null; } }
+            return byPart.size() == parts.size() ? Moving.choose(question, plan, new Placement(byPart)) : null;
+        }
+    }
 
     /**
      * The result of a search for a better placement.
@@ -107,13 +109,15 @@ private @Nullable PlacementPlan betterThan(Pipeline now) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return measureWays(all).compose(_ -> {
             LinkTimes links = links(Map.copyOf(roundTrips), endpoint.nodeId());
-            return vertx.executeBlocking(() -> {
-                long began = System.nanoTime();
-                Planned best = compute(model, all, links, sequences(), false, false);
-                PlacementPlan chosen = best.betterThan(now);
-                Planned better = chosen == null ? null : cut(model, best.parts(), best.question(), chosen);
-                return new Improvement(better, System.nanoTime() - began);
-            }, false);
+            return vertx.executeBlocking(
+                    () -> {
+                        long began = System.nanoTime();
+                        Planned best = compute(model, all, links, sequences(), false, false);
+                        PlacementPlan chosen = best.betterThan(now);
+                        Planned better = chosen == null ? null : cut(model, best.parts(), best.question(), chosen);
+                        return new Improvement(better, System.nanoTime() - began);
+                    },
+                    false);
         });
     }
 
@@ -173,9 +177,10 @@ private @Nullable PlacementPlan betterThan(Pipeline now) {
                 keep);
         PlacementPlan plan = explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question);
         return cut(model, parts.stream().map(LayerWeights.Part::layers).toList(), question, plan);
-}
+    }
 
-private static Planned cut(Model model, List<LayerRange> ranges, PlacementPlanner.Question question, PlacementPlan plan) {
+    private static Planned cut(
+            Model model, List<LayerRange> ranges, PlacementPlanner.Question question, PlacementPlan plan) {
         if (ranges.equals(model.shardRanges())) {
             return new Planned(model, plan.placement(), ranges, question, plan);
         }
@@ -333,16 +338,16 @@ private static Planned cut(Model model, List<LayerRange> ranges, PlacementPlanne
 
     private boolean isFresh(NodeId a, NodeId b, long now) {
         if (a.equals(b)) {
-return true;
-}
-Long measured = measuredAt.get(Set.of(a, b));
-return measured != null && now - measured < FRESH_NANOS;
+            return true;
+        }
+        Long measured = measuredAt.get(Set.of(a, b));
+        return measured != null && now - measured < FRESH_NANOS;
     }
 
     private void learn(NodeId from, NodeId to, long nanos) {
         if (!from.equals(to)) {
             roundTrips.put(Set.of(from, to), nanos);
-measuredAt.put(Set.of(from, to), System.nanoTime());
+            measuredAt.put(Set.of(from, to), System.nanoTime());
         }
     }
 

@@ -57,6 +57,7 @@ final class Served {
     private final List<Pipeline> older = new ArrayList<>();
 
     private @Nullable Promise<Void> proof;
+    private List<Integer> roundedAfter = List.of();
     private boolean stands;
     private boolean joined;
     private boolean closed;
@@ -276,6 +277,12 @@ final class Served {
             LOG.warn("stages took over that add numbers in another order; tokens may differ from here on");
             running.values().forEach(generation -> generation.exact = false);
         }
+        List<Integer> rounded = now.roundedAfter(wires.activations(model));
+        if (!before.isEmpty() && !rounded.equals(roundedAfter)) {
+            LOG.warn("activations are now rounded after other layers; tokens may differ from here on");
+            running.values().forEach(generation -> generation.exact = false);
+        }
+        roundedAfter = rounded;
         int pages = Integer.MAX_VALUE;
         for (Result.TaskAccepted stage : accepted) {
             pages = Math.min(pages, stage.pages());
@@ -341,7 +348,7 @@ final class Served {
                 hop.shard().piecesRoot(),
                 stage + 1 < hops.size() ? hops.get(stage + 1).node() : null,
                 wires.self(),
-                wires.activations(model),
+                through.sentBy(stage, wires.activations(model)),
                 model.config().contextLength(),
                 close,
                 new Command.Term(model.manifest().modelRoot(), wires.term()));

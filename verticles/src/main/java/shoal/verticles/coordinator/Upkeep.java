@@ -122,7 +122,8 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     /** Why nothing stands, if that is known. */
     void troubled(@Nullable String reason) {
         if (reason != null && !reason.equals(trouble)) {
-            LOG.warn("not ready: {} Trying again every {} ms.", reason, RETRY_MILLIS);
+            LOG.warn(
+                    "not ready: {}{} Trying again every {} ms.", reason, reason.endsWith(".") ? "" : ".", RETRY_MILLIS);
         }
         trouble = reason;
     }
@@ -500,7 +501,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
             if (node == null) {
                 return null;
             }
-            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels()));
+            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels(), node.activations()));
         }
         var planned = new Pipeline(epoch, hops);
         epoch = epoch.next();

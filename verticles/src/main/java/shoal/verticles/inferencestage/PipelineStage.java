@@ -50,12 +50,13 @@ final class PipelineStage implements AutoCloseable {
     private final ReplayLog log;
     private final CopyShelf shelf;
     private final PageCopies copies = new PageCopies();
-    private final WireRows rows = new WireRows();
+    private final WireRows rows;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
     private final LongConsumer tokenNanos;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private float[] logits = new float[0];
+    private ActivationType loggedType = ActivationType.F32;
 
     /** A micro-batch that waits for layers; the output is its own. */
     private record Waiting(
@@ -85,6 +86,7 @@ final class PipelineStage implements AutoCloseable {
     PipelineStage(Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, CopyShelf shelf, LongConsumer tokenNanos) {
         this.shelf = shelf;
         this.stage = stage;
+        this.rows = new WireRows(stage.config().hidden());
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
         this.log = new ReplayLog(logBytes);
@@ -137,7 +139,7 @@ final class PipelineStage implements AutoCloseable {
                 batch.head(),
                 batch.busyMicros(),
                 () -> new Batch.Input.Activations(rows.decode(
-                        batch.activationType(), batch.values(), batch.head().tokenCount() * batch.hiddenSize())));
+                        batch.activationType(), batch.values(), batch.head().tokenCount())));
     }
 
     private @Nullable Frame run(
@@ -332,7 +334,8 @@ final class PipelineStage implements AutoCloseable {
             Command.ExecuteTask task, BatchHead head, MemorySegment output, List<Integer> busyBefore, long begun) {
         int width = stage.outputWidth();
         ActivationType type = task.activations();
-        ByteBuffer values = rows.encode(type, output, head.tokenCount() * width);
+        ByteBuffer values = rows.encode(type, output, head.tokenCount());
+        logAs(type);
         int rowBytes = type.sizeBytes(width);
         int at = 0;
         for (Slice slice : head.slices()) {
@@ -350,6 +353,14 @@ final class PipelineStage implements AutoCloseable {
             return new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), busy, List.of());
         }
         return new Frame.Activation(head.next(), type, width, busy, values);
+    }
+
+    /** The encoding changes when a node of another version takes over the next stage. Rows in the former one cannot be replayed to it. */
+    private void logAs(ActivationType type) {
+        if (type != loggedType) {
+            sequences.keySet().forEach(log::drop);
+            loggedType = type;
+        }
     }
 
     private Frame sampled(BatchHead head, MemorySegment output, List<Integer> busyBefore, long begun) {
@@ -411,6 +422,7 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(head)) {
             return null;
         }
+        logAs(task.activations());
         var gone = new ArrayList<Long>();
         for (Slice slice : head.slices()) {
             if (!log.holds(slice.session(), slice.firstPosition(), slice.tokenCount())) {
@@ -422,7 +434,7 @@ final class PipelineStage implements AutoCloseable {
         }
         int width = stage.outputWidth();
         ActivationType type = task.activations();
-        ByteBuffer values = rows.take(type.sizeBytes(head.tokenCount() * width));
+        ByteBuffer values = rows.take(head.tokenCount() * type.sizeBytes(width));
         for (Slice slice : head.slices()) {
             log.read(slice.session(), slice.firstPosition(), slice.tokenCount(), values);
         }

@@ -122,7 +122,7 @@ final class StandBy {
                 wish.infoHash(),
                 null,
                 endpoint.contact(),
-                ActivationType.F16,
+                ActivationType.F32,
                 stage.contextLength(),
                 false,
                 new Command.Term(wish.infoHash(), 1));
@@ -139,10 +139,10 @@ final class StandBy {
                         task,
                         new Frame.Activation(
                                 head,
-                                ActivationType.F16,
+                                ActivationType.F32,
                                 hidden,
                                 List.of(),
-                                ByteBuffer.allocateDirect(ActivationType.F16.sizeBytes(count * hidden))));
+                                ByteBuffer.allocateDirect(ActivationType.F32.sizeBytes(count * hidden))));
         if (made instanceof Frame.Activation activation) {
             runs.rows().giveBack(activation.values());
         }

@@ -1,6 +1,5 @@
 package shoal.verticles.cli;
 
-import java.util.Comparator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -13,6 +12,7 @@ import java.net.InetAddress;
 import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -234,10 +234,10 @@ final class GuestsIT {
     private String serving(Streams streams) throws IOException, InterruptedException {
         JsonNode swarm = streams.swarm();
         List<String> serving = Streams.in(swarm, "serving");
-assertFalse(serving.isEmpty(), swarm::toString);
-List<String> byStage = coordinator.last("swarm_ready").path("stages").findValuesAsString("node");
-serving.sort(Comparator.comparingInt(byStage::indexOf));
-return serving.get(random.nextInt(serving.size()));
+        assertFalse(serving.isEmpty(), swarm::toString);
+        List<String> byStage = coordinator.last("swarm_ready").path("stages").findValuesAsString("node");
+        serving.sort(Comparator.comparingInt(byStage::indexOf));
+        return serving.get(random.nextInt(serving.size()));
     }
 
     private void signal(String name, String node) throws IOException, InterruptedException {

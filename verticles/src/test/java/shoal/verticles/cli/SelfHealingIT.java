@@ -1,10 +1,10 @@
 package shoal.verticles.cli;
 
-import java.util.Comparator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

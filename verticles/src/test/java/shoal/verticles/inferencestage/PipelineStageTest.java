@@ -1,6 +1,7 @@
 package shoal.verticles.inferencestage;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
@@ -38,6 +39,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
@@ -74,6 +76,7 @@ class PipelineStageTest {
     private static ModelFile file;
     private static Tokenizer tokenizer;
     private static final List<Stage> OPEN = new ArrayList<>();
+    private static final List<Stage> MAGNIFIED = new ArrayList<>();
 
     @BeforeAll
     static void open() throws Exception {
@@ -84,12 +87,15 @@ class PipelineStageTest {
         for (int stage = 0; stage < STAGES; stage++) {
             var layers = new LayerRange(stage * LAYERS / STAGES, (stage + 1) * LAYERS / STAGES - 1);
             OPEN.add(Architectures.open(file, layers, new StageSettings(kernels, 512, CacheType.F16)));
+            MAGNIFIED.add(Architectures.open(
+                    new MagnifiedModel(file), layers, new StageSettings(kernels, 512, CacheType.F16)));
         }
     }
 
     @AfterAll
     static void close() {
         OPEN.forEach(Stage::close);
+        MAGNIFIED.forEach(Stage::close);
         file.close();
         kernels.close();
     }
@@ -124,7 +130,8 @@ class PipelineStageTest {
 
     /** Coordinator and stages, with a clock that goes on by a step a frame. */
     private static final class Loop implements AutoCloseable {
-        private final ActivationType type;
+        private final List<Stage> layers;
+        private ActivationType type;
         private final long stepNanos;
         private final long copyBytes;
         private final Scheduler scheduler;
@@ -142,7 +149,8 @@ class PipelineStageTest {
         private int drafted;
         private int replayed;
 
-        Loop(ActivationType type, long stepNanos, long copyBytes) {
+        Loop(List<Stage> layers, ActivationType type, long stepNanos, long copyBytes) {
+            this.layers = layers;
             this.copyBytes = copyBytes;
             this.type = type;
             this.stepNanos = stepNanos;
@@ -161,7 +169,7 @@ class PipelineStageTest {
         private PipelineStage fresh(int stage) {
             CopyShelf shelf = shelves[stage];
             shelves[stage] = new CopyShelf(copyBytes);
-            return new PipelineStage(OPEN.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
+            return new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
         }
 
         private void join(Set<Integer> fresh, Map<Integer, CopiedPages> copies) {
@@ -176,7 +184,7 @@ class PipelineStageTest {
             inputs.removeIf(input -> input instanceof Input.Done || input instanceof Input.Failed); // under way
             inputs.add(new Input.Lost("a machine is gone"));
             stages[stage].close();
-            Result.HeldCopies held = shelves[stage].held(7, OPEN.get(stage));
+            Result.HeldCopies held = shelves[stage].held(7, layers.get(stage));
             stages[stage] = fresh(stage);
             join(Set.of(stage), Map.of(stage, new CopiedPages(held.positions(), 1)));
         }
@@ -274,7 +282,7 @@ class PipelineStageTest {
                 new FrameDecoder(StreamKind.STAGE)
                         .feed(
                                 ByteBuffer.wrap(FrameEncoder.toBytes(pages)),
-                                frame -> shelves[stage].put(OPEN.get(stage), (Frame.KeyValues) frame));
+                                frame -> shelves[stage].put(layers.get(stage), (Frame.KeyValues) frame));
             }
         }
 
@@ -291,7 +299,7 @@ class PipelineStageTest {
                     epoch,
                     stage,
                     stage,
-                    OPEN.get(stage).range(),
+                    layers.get(stage).range(),
                     Hash256.ZERO,
                     stage + 1 < STAGES ? contact : null,
                     contact,
@@ -315,7 +323,12 @@ class PipelineStageTest {
     }
 
     private static Map<Long, List<Integer>> run(ActivationType type, long stepNanos, int takeOvers, long copyBytes) {
-        try (Loop loop = new Loop(type, stepNanos, copyBytes)) {
+        return run(OPEN, type, stepNanos, takeOvers, copyBytes);
+    }
+
+    private static Map<Long, List<Integer>> run(
+            List<Stage> layers, ActivationType type, long stepNanos, int takeOvers, long copyBytes) {
+        try (Loop loop = new Loop(layers, type, stepNanos, copyBytes)) {
             for (int i = 0; i < PROMPTS.size(); i++) {
                 loop.submit(i + 1, tokens(PROMPTS.get(i)), sampling(i));
                 while (i < 4 && loop.said.get(i + 1L).size() < 3) {
@@ -375,5 +388,28 @@ class PipelineStageTest {
             names = {"F16", "Q8_0"})
     void whoTakesOverSaysTheSameToo(ActivationType type) {
         assertEquals(run(type, 1000, 0), run(type, 1000, 3));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"F32", "F16_SCALED", "Q8_0_OUTLIERS"})
+    void activationsBeyondF16SurviveReplayAndCopies(ActivationType type) {
+        assertThrows(MalformedException.class, () -> run(MAGNIFIED, ActivationType.F16, 1000, 0, 0));
+        var undisturbed = run(MAGNIFIED, type, 1000, 0, 0);
+        assertEquals(undisturbed, run(MAGNIFIED, type, 1000, 3, 0));
+        assertEquals(undisturbed, run(MAGNIFIED, type, 1000, 3, ALL));
+    }
+
+    @Test
+    void anOlderNodeThatTakesOverIsNotSentRowsInTheFormerEncoding() {
+        try (Loop loop = new Loop(OPEN, ActivationType.F16_SCALED, 1000, 0)) {
+            loop.submit(1, tokens(PROMPTS.getFirst()), sampling(0));
+            while (loop.said.get(1L).size() < 3) {
+                assertTrue(loop.step());
+            }
+            loop.type = ActivationType.F32;
+            loop.takeOver(1);
+            while (loop.step()) {}
+            assertEquals(run(ActivationType.F32, 1000, 0).get(1L), loop.said.get(1L));
+        }
     }
 }

@@ -32,15 +32,15 @@ class WireRowsTest {
     @EnumSource(ActivationType.class)
     void comesBackAsNearAsItsTypeAllows(ActivationType type) {
         float[] values = values();
-        var rows = new WireRows();
-        ByteBuffer sent = rows.encode(type, MemorySegment.ofArray(values), COUNT);
+        var rows = new WireRows(COUNT);
+        ByteBuffer sent = rows.encode(type, MemorySegment.ofArray(values), 1);
         assertEquals(type.sizeBytes(COUNT), sent.remaining());
-        float[] back = rows.decode(type, sent, COUNT).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED);
+        float[] back = rows.decode(type, sent, 1).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED);
         for (int i = 0; i < COUNT; i++) {
             float bound = switch (type) {
                 case F32 -> 0;
-                case F16 -> Math.abs(values[i]) / 2048;
-                case Q8_0 -> max(values, i / 32) / 127 * 0.51f + max(values, i / 32) / 2048;
+                case F16, F16_SCALED -> Math.abs(values[i]) / 2048;
+                case Q8_0, Q8_0_OUTLIERS -> max(values, i / 32) / 127 * 0.51f + max(values, i / 32) / 2048;
             };
             assertEquals(values[i], back[i], bound, type + " " + i);
         }
@@ -51,7 +51,7 @@ class WireRowsTest {
     /** Else the rows of one micro-batch overwrite those of another that are still on their way. */
     @Test
     void aBufferIsLentToOneAtATime() {
-        var rows = new WireRows();
+        var rows = new WireRows(COUNT);
         ByteBuffer small = rows.take(64);
         ByteBuffer large = rows.take(4096);
         rows.giveBack(small.position(small.limit())); // as they are once they were sent
@@ -62,11 +62,11 @@ class WireRowsTest {
     /** Blocks are those of GGML: the engine's own reader of weights reads them. */
     @Test
     void eightBitsAreWhatWeightsHave() {
-        var rows = new WireRows();
-        ByteBuffer sent = rows.encode(ActivationType.Q8_0, MemorySegment.ofArray(values()), COUNT);
+        var rows = new WireRows(COUNT);
+        ByteBuffer sent = rows.encode(ActivationType.Q8_0, MemorySegment.ofArray(values()), 1);
         float[] read = new float[COUNT];
         ScalarOperations.dequantizer(GgmlType.Q8_0).dequantise(MemorySegment.ofBuffer(sent), 0, COUNT, read, 0);
-        float[] back = rows.decode(ActivationType.Q8_0, sent, COUNT).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED);
+        float[] back = rows.decode(ActivationType.Q8_0, sent, 1).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED);
         for (int i = 0; i < COUNT; i++) {
             assertEquals(read[i], back[i], "value " + i);
         }

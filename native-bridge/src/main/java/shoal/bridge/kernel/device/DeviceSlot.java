@@ -17,6 +17,7 @@ final class DeviceSlot implements DeviceResource {
     private final GrowingBuffer scales;
     private final GrowingBuffer sums;
     private final GrowingBuffer halves;
+    private final GrowingBuffer halfScales;
     private int quantisedRows;
     private ActivationScale scale = ActivationScale.EXACT;
     private int halvedRows;
@@ -29,6 +30,7 @@ final class DeviceSlot implements DeviceResource {
         scales = new GrowingBuffer(device);
         sums = new GrowingBuffer(device);
         halves = new GrowingBuffer(device);
+        halfScales = new GrowingBuffer(device);
     }
 
     int width() {
@@ -76,6 +78,7 @@ final class DeviceSlot implements DeviceResource {
             return false;
         }
         halves.reserve((long) rows * width * Short.BYTES);
+        halfScales.reserve((long) rows * Float.BYTES);
         halvedRows = rows;
         halvedTo = type;
         return true;
@@ -84,6 +87,11 @@ final class DeviceSlot implements DeviceResource {
     /** Laid out as {@link #values}, in the type that was wanted last. */
     DeviceBuffer halves() {
         return halves.buffer();
+    }
+
+    /** For each row, the power of two by which {@link #halves} were divided to fit their type. */
+    DeviceBuffer halfScales() {
+        return halfScales.buffer();
     }
 
     /** As {@link #overwrite}, by a kernel that makes the rounded form too. */
@@ -122,5 +130,6 @@ final class DeviceSlot implements DeviceResource {
         scales.close();
         sums.close();
         halves.close();
+        halfScales.close();
     }
 }

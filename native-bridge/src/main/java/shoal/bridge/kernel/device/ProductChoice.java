@@ -18,6 +18,7 @@ import shoal.codec.gguf.GgmlType;
 final class ProductChoice {
     private static final System.Logger LOG = System.getLogger(ProductChoice.class.getName());
     private static final int PART = 32;
+    private static final int WARP = 32;
 
     /** Each way of multiplying is looked at: one token, a few, and more than a tile. */
     private static final int[] TOKENS = {1, 5, 67};
@@ -135,17 +136,16 @@ final class ProductChoice {
         quantiseFor(weights, in, tokens);
         String rounding = kernels.rounding(weights.type(), weights.columns(), tokens);
         if (!rounding.isEmpty() && in.wantsHalves(weights.type(), tokens)) {
-            int pairs = tokens * weights.columns() / 2;
-            int items = 128;
             device.launch(
                     device.function(new KernelUnit.Products(weights.type()), rounding),
-                    Math.ceilDiv(pairs, items),
+                    tokens,
                     1,
-                    items,
+                    WARP,
                     1,
                     new Argument.Memory(in.values()),
                     new Argument.Memory(in.halves()),
-                    new Argument.Whole(pairs));
+                    new Argument.Memory(in.halfScales()),
+                    new Argument.Whole(weights.columns()));
         }
     }
 
@@ -203,7 +203,7 @@ final class ProductChoice {
                 new Argument.Memory(matrix),
                 new Argument.Memory(in.values()),
                 new Argument.Memory(weights.quantised() ? in.levels() : halves ? in.halves() : nothing),
-                new Argument.Memory(weights.quantised() ? in.scales() : nothing),
+                new Argument.Memory(weights.quantised() ? in.scales() : halves ? in.halfScales() : nothing),
                 new Argument.Memory(weights.quantised() ? in.sums() : nothing),
                 new Argument.Memory(bias),
                 new Argument.Memory(out),

@@ -23,7 +23,7 @@ public interface ProductKernels {
     /** Of one token with up to three matrices at once, by the parameters of {@code multiply_three}; a row count may be 0. */
     Launch three(GgmlType type, int columns, int rows0, int rows1, int rows2);
 
-    /** Which kernel of two values a work-item rounds activations to the weights' type for {@link #dense}; empty if none has to. */
+    /** Which kernel, run with one warp a token, rounds activations to the weights' type for {@link #dense}; empty if none has to. */
     default String rounding(GgmlType type, int columns, int tokens) {
         return "";
     }

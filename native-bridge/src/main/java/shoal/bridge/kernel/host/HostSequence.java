@@ -11,6 +11,7 @@ import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.MalformedException;
 
 /**
  * Keys and values in pages of {@link #PAGE_POSITIONS} positions outside the heap, taken as positions come from the stage's
@@ -31,6 +32,9 @@ public final class HostSequence implements SequenceMemory {
     private static final ValueLayout.OfFloat FLOAT =
             ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfShort HALF = ValueLayout.JAVA_SHORT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+
+    /** The least magnitude that rounds to infinity in F16. */
+    private static final float HALF_OVERFLOW = 65_520f;
 
     /** From one block of keys to the next, and of one position's values. */
     private static final int KEY_BLOCK_BYTES = PAGE_POSITIONS * (Short.BYTES + BLOCK);
@@ -227,7 +231,7 @@ public final class HostSequence implements SequenceMemory {
             }
             case F16 -> {
                 for (int c = 0; c < size; c++) {
-                    short half = Float.floatToFloat16(keys[from + c]);
+                    short half = narrow(keys[from + c]);
                     page.set(HALF, to + (long) Short.BYTES * (c * PAGE_POSITIONS + slot), half);
                 }
             }
@@ -235,7 +239,7 @@ public final class HostSequence implements SequenceMemory {
                 for (int c = 0; c < size; c += BLOCK) {
                     long block = to + (long) c / BLOCK * KEY_BLOCK_BYTES;
                     float max = max(keys, from + c);
-                    page.set(HALF, block + (long) Short.BYTES * slot, Float.floatToFloat16(max / 127f));
+                    page.set(HALF, block + (long) Short.BYTES * slot, narrow(max / 127f));
                     for (int i = 0; i < BLOCK; i++) {
                         byte level = level(keys[from + c + i], max);
                         page.set(ValueLayout.JAVA_BYTE, keyLevel(block, i, slot), level);
@@ -251,14 +255,14 @@ public final class HostSequence implements SequenceMemory {
             case F32 -> MemorySegment.copy(values, from, page, FLOAT, to, size);
             case F16 -> {
                 for (int c = 0; c < size; c++) {
-                    page.set(HALF, to + (long) Short.BYTES * c, Float.floatToFloat16(values[from + c]));
+                    page.set(HALF, to + (long) Short.BYTES * c, narrow(values[from + c]));
                 }
             }
             case Q8_0 -> {
                 for (int c = 0; c < size; c += BLOCK) {
                     long block = to + (long) c / BLOCK * VALUE_BLOCK_BYTES;
                     float max = max(values, from + c);
-                    page.set(HALF, block, Float.floatToFloat16(max / 127f));
+                    page.set(HALF, block, narrow(max / 127f));
                     for (int i = 0; i < BLOCK; i++) {
                         byte level = level(values[from + c + i], max);
                         page.set(ValueLayout.JAVA_BYTE, block + Short.BYTES + i, level);
@@ -266,6 +270,19 @@ public final class HostSequence implements SequenceMemory {
                 }
             }
         }
+    }
+
+    /** Rounds to F16. An overflow is refused, because a clamped key or value would give a wrong answer without a sign of it. */
+    private short narrow(float value) {
+        if (Math.abs(value) >= HALF_OVERFLOW && Float.isFinite(value)) {
+            throw new MalformedException(shape.type().overflowMessage());
+        }
+        return Float.floatToFloat16(value);
+    }
+
+    @Override
+    public boolean mayOverflowUnnoticed() {
+        return false;
     }
 
     private static float max(float[] values, int from) {

@@ -376,8 +376,7 @@ public final class Sampler {
         int best = 0;
         for (int id = 0; id < logits.length; id++) {
             if (Float.isNaN(logits[id])) {
-                throw new IllegalArgumentException(
-                        "the logit of token " + id + " is not a number; the model's weights are damaged");
+                throw new IllegalArgumentException("the logit of token " + id + " is not a number");
             }
             if (logits[id] > logits[best]) {
                 best = id;

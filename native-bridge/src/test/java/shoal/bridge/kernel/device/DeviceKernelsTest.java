@@ -206,6 +206,33 @@ public class DeviceKernelsTest extends DeviceTesting {
         }
     }
 
+    /** Tensor cores take F16, which ends at 65,504. Every third token has a larger value, and its neighbours must not notice. */
+    @Test
+    void activationsBeyondF16MeetF16Weights() {
+        int width = 96;
+        Program program = (kernels, random, arena) -> {
+            StageProgram.Builder builder = new StageProgram.Builder();
+            Slot in = builder.slot("in", width);
+            Slot out = builder.slot("out", width);
+            builder.add(new Op.MatMul(
+                    matrix(kernels, GgmlType.F16, width, width, random, arena), floats(width, random), in, out));
+            return builder.build(in, out, new CacheShape(0, 1, 1));
+        };
+        for (int tokens : new int[] {13, 19}) {
+            float[] input = floats(tokens * width, new Random(SEED));
+            for (int t = 0; t < tokens; t += 3) {
+                input[t * width + 5 * t] = Math.scalb(-70_000f, t);
+            }
+            float[] together = run(device, program, tokens, input);
+            for (int t = 0; t < tokens; t++) {
+                float[] row = Arrays.copyOfRange(input, t * width, (t + 1) * width);
+                float[] alone = run(device, program, 1, row);
+                assertClose(run(oracle, program, 1, row), alone, halves(), "token " + t + ", seed " + SEED);
+                assertArrayEquals(alone, Arrays.copyOfRange(together, t * width, (t + 1) * width));
+            }
+        }
+    }
+
     @Test
     void aRouterThatGivesNoNumbersIsSaid() {
         Program program = experts(GgmlType.F32, 7, 3, false, true);

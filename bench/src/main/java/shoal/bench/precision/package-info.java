@@ -1,0 +1,5 @@
+/** What narrower activations and KV caches cost in perplexity. */
+@NullMarked
+package shoal.bench.precision;
+
+import org.jspecify.annotations.NullMarked;
