@@ -1,5 +1,9 @@
 package shoal;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -22,9 +26,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.dht.TrespasserManager;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 /**
  * The walls of the house: which package may use which, and who alone may use a library. A new package, or a new arrow between
@@ -133,6 +134,16 @@ class HouseTest {
                 "codec.metainfo",
                 "codec.wire");
         may("verticles.driver", "codec.base");
+        may("verticles.web");
+        may(
+                "verticles.hub",
+                "verticles.config",
+                "verticles.web",
+                "bridge.convert",
+                "bridge.make",
+                "codec.base",
+                "codec.gguf",
+                "codec.metainfo");
         may("verticles.path", "codec.base");
         may("verticles.quic", "bridge.library", "verticles.identity", "codec.base", "codec.wire");
 
@@ -150,7 +161,7 @@ class HouseTest {
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
         may("verticles.pieceserver", "codec.swarm", "codec.metainfo");
-        may("verticles.piecefetcher", "codec.gguf", "codec.swarm", "codec.metainfo");
+        may("verticles.piecefetcher", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");
         may(
                 "verticles.inferencestage",
@@ -207,7 +218,7 @@ class HouseTest {
         may("verticles.demo", "verticles.client", "verticles.config", "codec.base", "codec.wire");
         // The command line also fetches and seeds without a cluster, and its doctor measures as a node would.
         may("verticles.cli", "verticles.piecefetcher", "verticles.pieceserver", "verticles.inferencestage");
-        may("verticles.cli", "verticles.fileserver", "verticles.push");
+        may("verticles.cli", "verticles.fileserver", "verticles.push", "verticles.hub", "verticles.web");
         may(
                 "verticles.cli",
                 "verticles.launcher",

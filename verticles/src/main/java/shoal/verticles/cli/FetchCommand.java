@@ -258,7 +258,7 @@ final class FetchCommand implements Callable<Integer> {
         return new Target(described.infoHash().hash(), described.name());
     }
 
-    private Integer fetchAddress(URI address, TransferProgress progress) throws IOException, InterruptedException {
+    private Integer fetchAddress(URI address, TransferProgress progress) throws IOException {
         if (layers != null) {
             throw new MalformedException("--layers needs a hash to check pieces by. Name the file by its info-hash, and"
                     + " give the address with --web-seed.");

@@ -26,6 +26,7 @@ final class RehearseCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Path directory = Files.createTempDirectory("shoal-rehearse-");
         try {
+            DownloadRehearsal.run(directory);
             Path file = directory.resolve("model.gguf");
             try (var sparse = new RandomAccessFile(file.toFile(), "rw")) {
                 sparse.setLength(SIZE);

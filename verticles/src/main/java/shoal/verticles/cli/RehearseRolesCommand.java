@@ -52,6 +52,7 @@ final class RehearseRolesCommand implements Callable<Integer> {
                     "torrent.enabled=true",
                     "compute.device=cpu");
             ask(start(Role.COORDINATOR, directory.resolve(Role.COORDINATOR.text()), bootstrap, "api.port=0"));
+            DownloadRehearsal.run(directory);
             return CommandLine.ExitCode.OK;
         } finally {
             started.reversed().forEach(RoleProcess::end);

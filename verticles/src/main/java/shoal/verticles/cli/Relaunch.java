@@ -29,7 +29,33 @@ public final class Relaunch {
      */
     private static final String YOUNG = "-Xmn16m";
 
-    public static final List<String> FLAGS = List.of(
+    /**
+     * The JDK's callers of its AES-GCM and SHA intrinsics, which only C2 uses. They run once for each TLS record, so at the usual
+     * thresholds hundreds of megabytes would pass before C2 compiles them. A JVM ignores a name that it does not have.
+     */
+    private static final List<String> INTRINSIC_CALLERS = List.of(
+            "com.sun.crypto.provider.GHASH::update",
+            "com.sun.crypto.provider.CounterMode::crypt",
+            "com.sun.crypto.provider.GaloisCounterMode::implGCMCrypt",
+            "sun.security.provider.DigestBase::implCompressMultiBlock");
+
+    /**
+     * Follows {@link #MOVER_FLAGS} where a command names a web server: without C2, TLS runs at 25 MB/s. The high thresholds keep C2
+     * away from the rest, where it costs more than it gains. The profiles in the notes were taken without C2, and would hold each
+     * method at C1.
+     */
+    static final List<String> WEB_FLAGS = withEarlyIntrinsics(
+            "0.00001",
+            "-XX:TieredStopAtLevel=4",
+            "-XX:Tier4InvocationThreshold=1000000",
+            "-XX:Tier4MinInvocationThreshold=1000000",
+            "-XX:Tier4CompileThreshold=3000000",
+            "-XX:Tier4BackEdgeThreshold=8000000",
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-AOTReplayTraining");
+
+    public static final List<String> FLAGS = withEarlyIntrinsics(
+            "0.002",
             "--add-modules=jdk.incubator.vector",
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
@@ -88,12 +114,36 @@ public final class Relaunch {
 
     /** Whether this is a command that will need the transport at once. */
     static boolean isTransfer(String[] args) {
-        return args.length > 0 && TRANSFERS.contains(args[0]);
+        return args.length > 0
+                && TRANSFERS.contains(args[0])
+                && !(args.length > 1 && args[1].regionMatches(true, 0, "https://", 0, 8));
+    }
+
+    /** @param scale of the thresholds, such that about ten calls reach them */
+    private static List<String> withEarlyIntrinsics(String scale, String... others) {
+        var flags = new ArrayList<>(List.of(others));
+        flags.add("-XX:CompileCommand=quiet");
+        for (String method : INTRINSIC_CALLERS) {
+            flags.add("-XX:CompileCommand=CompileThresholdScaling," + method + "," + scale);
+        }
+        return List.copyOf(flags);
+    }
+
+    /** Plain HTTP counts too, because it often redirects to HTTPS. {@code ./shoal} makes the same test. */
+    private static boolean namesWebServer(String[] args) {
+        return String.join(" ", args).contains("://");
     }
 
     /** What this command is to be started with. */
     static List<String> flags(Path jar, String[] args) {
-        return light().contains(args.length == 0 ? "--help" : args[0]) ? moverFlags(jar) : roleFlags(jar);
+        if (!light().contains(args.length == 0 ? "--help" : args[0])) {
+            return roleFlags(jar);
+        }
+        var flags = new ArrayList<>(moverFlags(jar));
+        if (namesWebServer(args)) {
+            flags.addAll(WEB_FLAGS);
+        }
+        return flags;
     }
 
     /** The commands that need no vectors; all do where native code cannot do the hashing. */

@@ -17,6 +17,7 @@ import shoal.verticles.quic.NativeQuic;
 final class StartFiles {
     private static final String MOVER_ARGUMENTS = "shoal.args";
     private static final String ROLE_ARGUMENTS = "shoal-roles.args";
+    private static final String WEB_ARGUMENTS = "shoal-web.args";
 
     private StartFiles() {}
 
@@ -25,8 +26,14 @@ final class StartFiles {
         NativeQuic.unpack(Files.createDirectories(jar.resolveSibling(Relaunch.LIBRARIES)));
         write(jar.resolveSibling(MOVER_ARGUMENTS), String.join(" ", Relaunch.light()), Relaunch.moverFlags());
         write(jar.resolveSibling(ROLE_ARGUMENTS), "all others", Relaunch.FLAGS);
+        write(jar.resolveSibling(WEB_ARGUMENTS), "follows " + MOVER_ARGUMENTS + " for a URL", Relaunch.WEB_FLAGS);
         for (String file : List.of(
-                Relaunch.LIBRARIES, Relaunch.MOVER_NOTES, Relaunch.ROLE_NOTES, ROLE_ARGUMENTS, MOVER_ARGUMENTS)) {
+                Relaunch.LIBRARIES,
+                Relaunch.MOVER_NOTES,
+                Relaunch.ROLE_NOTES,
+                ROLE_ARGUMENTS,
+                WEB_ARGUMENTS,
+                MOVER_ARGUMENTS)) {
             Relaunch.dedicate(jar, jar.resolveSibling(file));
         }
     }

@@ -14,12 +14,15 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
 import java.security.spec.ECGenParameterSpec;
 import java.util.Set;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
 import org.bouncycastle.asn1.ASN1GeneralizedTime;
 import org.bouncycastle.asn1.ASN1UTCTime;
 import org.bouncycastle.asn1.BERTags;
@@ -76,11 +79,16 @@ public final class Identity {
 
     /** A new identity that is kept nowhere. */
     public static Identity create() {
+        return create("shoal");
+    }
+
+    /** As {@link #create()}, with a certificate for this host name. */
+    public static Identity create(String host) {
         try {
             var generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(new ECGenParameterSpec("secp256r1"));
             KeyPair keys = generator.generateKeyPair();
-            var name = new X500Name("CN=shoal");
+            var name = new X500Name("CN=" + host);
             var builder = new X509v3CertificateBuilder(
                     name,
                     new BigInteger(64, new SecureRandom()).add(BigInteger.ONE),
@@ -172,6 +180,22 @@ public final class Identity {
 
     public PrivateKey privateKey() {
         return privateKey;
+    }
+
+    /** A context for a TLS server of the JDK that shows this certificate. */
+    public SSLContext serverContext() throws IOException {
+        try {
+            KeyStore store = KeyStore.getInstance("JKS");
+            store.load(null, null);
+            store.setKeyEntry("server", privateKey, new char[0], new X509Certificate[] {certificate});
+            KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+            keys.init(store, new char[0]);
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(keys.getKeyManagers(), null, null);
+            return context;
+        } catch (GeneralSecurityException failure) {
+            throw new IllegalStateException("this JDK serves no TLS with a P-256 key", failure);
+        }
     }
 
     /** The certificate as PEM. */

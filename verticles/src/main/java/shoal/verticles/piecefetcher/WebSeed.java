@@ -28,6 +28,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.web.SystemTrustManager;
 
 /**
  * Speaks for a plain web server as a peer would: it has the whole file if the server says a file of that size is there and gives
@@ -42,6 +43,7 @@ final class WebSeed {
     /** One for the process: it keeps connections, and has no state of a fetch. */
     private static final HttpClient HTTP = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
+            .sslContext(SystemTrustManager.context(System.getenv()))
             .followRedirects(HttpClient.Redirect.NORMAL)
             .connectTimeout(Duration.ofSeconds(10))
             .build();

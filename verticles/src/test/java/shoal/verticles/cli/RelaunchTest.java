@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.library.BaseLibrary;
@@ -51,6 +52,38 @@ class RelaunchTest {
         }
         assertTrue(Relaunch.isTransfer(new String[] {"seed", "file"}));
         assertFalse(Relaunch.isTransfer(new String[] {"ls"}), "it would load the transport in vain");
+    }
+
+    @Test
+    void aFetchFromAWebServerGetsTheOptimisingCompiler() {
+        assumeTrue(BaseLibrary.isInBuild(), "without native code every command gets it");
+        assertEquals("1", topTier("fetch", "model.gguf", "--from", "127.0.0.1:7000"));
+        assertEquals("4", topTier("fetch", "https://localhost/model.gguf"));
+        assertEquals("4", topTier("fetch", "model.gguf", "--web-seed=https://localhost/"));
+    }
+
+    /** A JDK that renames one of them would lose the speed without a word. */
+    @Test
+    void theMethodsThatAreCompiledEarlyExist() throws ClassNotFoundException {
+        List<String> named =
+                Relaunch.WEB_FLAGS.stream().filter(flag -> flag.contains("::")).toList();
+        assertFalse(named.isEmpty());
+        for (String flag : named) {
+            String[] parts = flag.split(",|::", -1);
+            assertTrue(
+                    Stream.of(Class.forName(parts[1]).getDeclaredMethods())
+                            .anyMatch(method -> method.getName().equals(parts[2])),
+                    flag);
+        }
+    }
+
+    private String topTier(String... args) {
+        String option = "-XX:TieredStopAtLevel=";
+        return Relaunch.flags(directory.resolve("shoal.jar"), args).stream()
+                .filter(flag -> flag.startsWith(option))
+                .toList()
+                .getLast()
+                .substring(option.length());
     }
 
     private static boolean mentionNotes(List<String> flags) {

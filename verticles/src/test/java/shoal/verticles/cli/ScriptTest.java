@@ -84,6 +84,17 @@ final class ScriptTest {
         }
     }
 
+    @Test
+    void addsTheFlagsForTlsOnlyForAUrl() throws Exception {
+        program("bin/java", "for word; do case $word in *.args) echo \"${word##*/}\" ;; esac; done");
+        for (String name : List.of("shoal.args", "shoal-web.args")) {
+            Files.setLastModifiedTime(
+                    Files.writeString(directory.resolve(name), "# fetch\n"), Files.getLastModifiedTime(jar));
+        }
+        assertEquals("shoal.args\n", run("C.UTF-8", "fetch model.gguf", 0));
+        assertEquals("shoal.args\nshoal-web.args\n", run("C.UTF-8", "fetch https://localhost/model.gguf", 0));
+    }
+
     private void program(String name, String body) throws IOException {
         Path file = directory.resolve(name);
         Files.createDirectories(file.getParent());
@@ -96,7 +107,8 @@ final class ScriptTest {
     }
 
     private String run(String locale, String command, int exitCode) throws IOException, InterruptedException {
-        var builder = new ProcessBuilder("bash", directory.resolve("shoal").toString(), command);
+        var builder = new ProcessBuilder("bash", directory.resolve("shoal").toString());
+        builder.command().addAll(List.of(command.split(" ")));
         builder.redirectErrorStream(true);
         builder.environment().put("JAVA_HOME", directory.toString());
         builder.environment().merge("PATH", directory.resolve("bin").toString(), (path, first) -> first + ":" + path);

@@ -10,11 +10,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -26,16 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.Pieces;
 
 class WebDownloadTest {
-    @Test
-    void saysInWordsWhyNothingComes() throws IOException {
-        int port;
-        try (var closedAgain = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            port = closedAgain.getLocalPort();
-        }
-        assertEquals("nobody answers there", reason("http://127.0.0.1:" + port + "/model.gguf"));
-        assertEquals("there is no host by that name", reason("http://nobody.invalid/model.gguf")); // RFC 6761
-    }
-
     @Test
     void refusesAFileForWhichThereIsNoRoom(@TempDir Path directory) throws IOException {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -155,14 +141,6 @@ class WebDownloadTest {
             assertArrayEquals(bytes, Files.readAllBytes(place));
         } finally {
             server.stop(0);
-        }
-    }
-
-    private static String reason(String address) {
-        try (HttpClient http = HttpClient.newHttpClient()) {
-            var request = HttpRequest.newBuilder(URI.create(address)).build();
-            return WebDownload.reason(
-                    assertThrows(IOException.class, () -> http.send(request, HttpResponse.BodyHandlers.discarding())));
         }
     }
 }

@@ -1,0 +1,185 @@
+package shoal.verticles.web;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Downloads one file in one stream, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). */
+public final class ResumableDownload {
+    /** How many attempts in a row may bring no new byte. */
+    public static final int ATTEMPTS = 6;
+
+    private static final int BUFFER_BYTES = 1 << 18;
+    private static final long WRITE_NANOS = 50_000_000;
+    private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18})");
+
+    private final WebClient client;
+    private final URI address;
+    private final Duration timeout;
+    private final long bytesPerSecond;
+    private final Target target;
+    private final long startNanos = System.nanoTime();
+    private @Nullable GrowingFile file;
+    private long received;
+
+    /**
+     * Where a download goes on.
+     *
+     * @param offset less than the file's size, so that the range is never empty
+     * @param validator for If-Range; empty where the address itself fixes the content
+     */
+    public record Resume(long offset, String validator) {}
+
+    /** The owner of the partial file. */
+    public interface Target {
+        Path partial();
+
+        /** Asked before each attempt. */
+        Resume resume() throws IOException;
+
+        /**
+         * Accepts a response, or throws a {@link PermanentFailureException}.
+         *
+         * @param offset of its first byte; at 0 the partial file starts anew
+         * @param size of the whole file, or -1 if the server does not state it
+         * @param validator the strong ETag or the date; may be empty
+         * @return the size of the whole file
+         */
+        long accept(long offset, long size, String validator) throws IOException;
+
+        /** Starts a new hash, which another thread feeds with the whole file in multiples of 1 MiB. */
+        Consumer<ByteBuffer> newHasher(long size);
+
+        void progress(long done, long size);
+    }
+
+    /** @param bytesPerSecond at most; 0 for no limit */
+    public ResumableDownload(WebClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
+        this.client = client;
+        this.address = address;
+        this.timeout = timeout;
+        this.bytesPerSecond = bytesPerSecond;
+        this.target = target;
+    }
+
+    /**
+     * Blocks until the partial file is whole, hashed and on disk. After a failure it holds what has arrived.
+     *
+     * @return how many bytes travelled
+     */
+    public long run(Retries retries) throws IOException {
+        long furthest = 0;
+        try {
+            while (true) {
+                try {
+                    attempt();
+                    return received;
+                } catch (IOException failure) {
+                    if (file != null && file.length() > furthest) {
+                        furthest = file.length();
+                        retries.reset();
+                    }
+                    retries.awaitNext(failure);
+                }
+            }
+        } finally {
+            closeFile();
+        }
+    }
+
+    private void attempt() throws IOException {
+        Resume resume = target.resume();
+        var headers = new HashMap<String, String>();
+        if (resume.offset > 0) {
+            headers.put("Range", "bytes=" + resume.offset + "-");
+            if (!resume.validator.isEmpty()) {
+                headers.put("If-Range", resume.validator);
+            }
+        }
+        try (WebResponse response = client.get(address, headers, timeout)) {
+            boolean isRange = response.status() == 206;
+            long offset = isRange ? resume.offset : 0;
+            if (file != null && (offset == 0 || offset != file.length())) {
+                closeFile();
+            }
+            long size = target.accept(
+                    offset, isRange ? sizeOfWhole(response, offset) : response.length(), validator(response));
+            GrowingFile into =
+                    file != null ? file : new GrowingFile(target.partial(), offset, size, target.newHasher(size));
+            file = into;
+            receive(response.body(), into);
+            into.finish();
+        } catch (HttpStatusException failure) {
+            if (failure.status() != 416) {
+                throw failure;
+            }
+            closeFile();
+            Files.deleteIfExists(target.partial());
+            throw new IOException("the file there has become shorter", failure);
+        }
+    }
+
+    private long sizeOfWhole(WebResponse response, long offset) throws PermanentFailureException {
+        Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
+        if (range.matches() && Long.parseLong(range.group(1)) == offset) {
+            long size = Long.parseLong(range.group(2));
+            if (size > offset && (file == null || file.size() == size)) {
+                return size;
+            }
+        }
+        throw new PermanentFailureException(
+                WebClient.shown(address) + " answers another range than was asked for. Use another server.");
+    }
+
+    private static String validator(WebResponse response) {
+        String tag = response.header("ETag");
+        return tag.isEmpty() || tag.startsWith("W/") ? response.header("Last-Modified") : tag;
+    }
+
+    private void receive(InputStream body, GrowingFile into) throws IOException {
+        var buffer = new byte[bytesPerSecond > 0 ? Math.clamp(bytesPerSecond / 20, 1, BUFFER_BYTES) : BUFFER_BYTES];
+        while (into.length() < into.size()) {
+            copySome(body, buffer, into);
+            target.progress(into.length(), into.size());
+            if (bytesPerSecond > 0) {
+                LockSupport.parkNanos((long) (1e9 * received / bytesPerSecond) - (System.nanoTime() - startNanos));
+            }
+        }
+    }
+
+    /** Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. */
+    private void copySome(InputStream body, byte[] buffer, GrowingFile into) throws IOException {
+        int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, into.size() - into.length());
+        long begun = System.nanoTime();
+        int filled = 0;
+        try {
+            do {
+                int count = body.read(buffer, filled, wanted - filled);
+                if (count < 0) {
+                    throw new IOException("the connection ended early");
+                }
+                filled += count;
+            } while (filled < wanted && System.nanoTime() - begun < WRITE_NANOS);
+        } finally {
+            received += filled;
+            into.append(buffer, filled);
+        }
+    }
+
+    private void closeFile() throws IOException {
+        if (file != null) {
+            file.close();
+            file = null;
+        }
+    }
+}
