@@ -11,6 +11,7 @@ import java.time.format.DateTimeParseException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -38,8 +39,8 @@ final class ApplyTemplateCommand implements Callable<Integer> {
 
     /** One of the two. */
     static final class From {
-        @Option(names = "--model", paramLabel = "FILE", description = "A GGUF file, whose own template is taken.")
-        private @Nullable Path model;
+        @Option(names = "--model", paramLabel = "MODEL", description = Models.HELP + " Its own template is taken.")
+        private @Nullable String model;
 
         @Option(names = "--template", paramLabel = "FILE", description = "A file with a Jinja template.")
         private @Nullable Path template;
@@ -73,11 +74,12 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         if (generates != null && !(generates instanceof Boolean)) {
             throw wrong("has an 'add_generation_prompt' that is neither true nor false");
         }
+        Path source = from.template != null ? from.template : Models.resolve(Objects.requireNonNull(from.model));
         String prompt;
         try {
-            prompt = template().render(list, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
+            prompt = template(source).render(list, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
         } catch (TemplateException failure) {
-            throw inFile(failure);
+            throw LocalModel.inFile(source, failure);
         }
         var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         if (json) {
@@ -89,24 +91,15 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private ChatTemplate template() throws IOException {
-        try {
-            if (from.template != null) {
-                return ChatTemplate.of(TextFile.read(from.template));
-            }
-            try (ModelFile file = ModelFile.open(java.util.Objects.requireNonNull(from.model))) {
-                return ChatTemplate.of(file.header());
-            }
-        } catch (TemplateException failure) {
-            throw inFile(failure);
-        } catch (MalformedException failure) {
-            throw from.model == null ? failure : LocalModel.inFile(from.model, failure);
+    private ChatTemplate template(Path source) throws IOException {
+        if (from.template != null) {
+            return ChatTemplate.of(TextFile.read(source));
         }
-    }
-
-    private MalformedException inFile(TemplateException failure) {
-        Path file = from.template != null ? from.template : java.util.Objects.requireNonNull(from.model);
-        return LocalModel.inFile(file, failure);
+        try (ModelFile file = ModelFile.open(source)) {
+            return ChatTemplate.of(file.header());
+        } catch (MalformedException failure) {
+            throw LocalModel.inFile(source, failure);
+        }
     }
 
     @SuppressWarnings("unchecked") // JSON objects have texts as keys

@@ -48,9 +48,9 @@ final class ChatCommand implements Callable<Integer> {
     private static final List<String> COMMANDS =
             List.of("/help", "/reset", "/undo", "/again", "/history", "/system", "/quit");
 
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
+    @Option(names = "--model", required = true, paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(
             names = "--template",
@@ -96,6 +96,7 @@ final class ChatCommand implements Callable<Integer> {
         }
         Sampling sampling = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
+        Path model = Models.resolve(modelName);
         try (LocalModel local = computeOptions.open(model, (_, _) -> tokens);
                 Drafter drafter = draftOptions.open(local, sampling, computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {

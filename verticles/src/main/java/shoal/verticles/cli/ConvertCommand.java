@@ -18,6 +18,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.hub.ModelResolver;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Converts a safetensors checkpoint to a GGUF file. */
@@ -29,9 +30,9 @@ final class ConvertCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "MODEL",
-            description = "A folder with config.json, a tokenizer and safetensors.")
+            description = "A folder with config.json, a tokenizer and safetensors, or hf.co/OWNER/REPO.")
     @SuppressWarnings("NullAway.Init")
-    private Path folder;
+    private String modelName;
 
     @Parameters(index = "1", paramLabel = "OUT", description = "The file to write.")
     @SuppressWarnings("NullAway.Init")
@@ -58,12 +59,15 @@ final class ConvertCommand implements Callable<Integer> {
                     out + " is a type. Name the file to write before it: shoal convert MODEL model.gguf " + out);
         }
         FileType wanted = type == null ? null : FileType.of(type, ModelConverter.types());
+        ModelResolver.Checkpoint source =
+                Models.checkpoint(modelName, wanted, out.toAbsolutePath().resolveSibling(""));
         var progress = new TransferProgress(false);
         String label = String.valueOf(out.getFileName());
         try {
-            ModelConverter.convert(folder, out, wanted, (done, total) -> progress.tell(label, done, total, Map.of()));
+            ModelConverter.convert(
+                    source.folder(), out, source.type(), (done, total) -> progress.tell(label, done, total, Map.of()));
         } catch (MalformedException refused) {
-            throw new MalformedException(folder + ": " + refused.getMessage(), refused);
+            throw new MalformedException(modelName + ": " + refused.getMessage(), refused);
         } finally {
             progress.endLine();
         }

@@ -43,8 +43,8 @@ final class DemoCommand implements Callable<Integer> {
             description = "How many shards (default: ${DEFAULT-VALUE}).")
     private int shards;
 
-    @Option(names = "--model", paramLabel = "FILE", description = "A GGUF file instead of the bundled model.")
-    private @Nullable Path model;
+    @Option(names = "--model", paramLabel = "MODEL", description = Models.HELP + " Default: the bundled model.")
+    private @Nullable String modelName;
 
     @Option(
             names = "--prompt",
@@ -91,9 +91,10 @@ final class DemoCommand implements Callable<Integer> {
             throw new ProfileException("--kill needs at least 2 nodes: somebody must take over.");
         }
 
+        Sampling sampling = samplingOptions.sampling(false);
+        Path model = modelName == null ? null : Models.resolve(modelName);
         return Demo.run(
-                new Demo.Options(
-                        nodes, shards, model, prompt(model), tokens, samplingOptions.sampling(false), kill, keep, json),
+                new Demo.Options(nodes, shards, model, prompt(model), tokens, sampling, kill, keep, json),
                 new Program());
     }
 

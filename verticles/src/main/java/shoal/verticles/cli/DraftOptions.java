@@ -13,9 +13,9 @@ import shoal.codec.wire.Sampling;
 final class DraftOptions {
     @Option(
             names = "--draft",
-            paramLabel = "FILE",
+            paramLabel = "MODEL",
             description = "A smaller model with the same vocabulary, which guesses ahead; the text stays the same.")
-    private @Nullable Path draft;
+    private @Nullable String draft;
 
     @Option(
             names = "--lookup",
@@ -30,7 +30,7 @@ final class DraftOptions {
         if (lookup) {
             throw new IllegalArgumentException("--draft and --lookup are given; take one of them");
         }
-        Path file = draft;
+        Path file = Models.resolve(draft);
         LocalModel small = compute.openDraft(file, model, positions);
         try {
             var drafter = new ModelDrafter(small.generator(), model.generator().tokenizer(), sampling);

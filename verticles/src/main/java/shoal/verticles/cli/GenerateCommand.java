@@ -59,9 +59,9 @@ final class GenerateCommand implements Callable<Integer> {
     static final class Where {
         @Option(
                 names = "--model",
-                paramLabel = "FILE",
-                description = "A GGUF file; the whole model runs in this process.")
-        private @Nullable Path model;
+                paramLabel = "MODEL",
+                description = Models.HELP + " The whole model runs in this process.")
+        private @Nullable String model;
 
         @Option(
                 names = "--at",
@@ -151,7 +151,7 @@ final class GenerateCommand implements Callable<Integer> {
 
     private Map<String, Object> here(PrintStream out, Sampling sampling) throws IOException {
         requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
-        Path model = Objects.requireNonNull(where.model);
+        Path model = Models.resolve(Objects.requireNonNull(where.model));
         try (LocalModel local = computeOptions.open(model, this::positions);
                 Drafter drafter = draftOptions.open(local, sampling, computeOptions, (long) ids.length + tokens)) {
             LocalGenerator generator = local.generator();

@@ -46,9 +46,9 @@ final class InspectCommand implements Callable<Integer> {
     private static final int SHOWN_ELEMENTS = 6;
     private static final int SHOWN_TEXT = 160;
 
-    @Parameters(index = "0", paramLabel = "FILE", description = "A GGUF file, or any one of a split set.")
+    @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path path;
+    private String modelName;
 
     @Option(names = "--tensors", description = "List every tensor: type, shape, offset, bytes.")
     private boolean tensors;
@@ -58,8 +58,9 @@ final class InspectCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        Path path = Models.resolve(modelName);
         try (ModelFile file = ModelFile.open(path)) {
-            Map<String, Object> found = described(file);
+            Map<String, Object> found = described(path, file);
             System.out.print(json ? JsonMapper.shared().writeValueAsString(found) + "\n" : text(found));
             return CommandLine.ExitCode.OK;
         } catch (MalformedException malformed) {
@@ -67,7 +68,7 @@ final class InspectCommand implements Callable<Integer> {
         }
     }
 
-    private Map<String, Object> described(ModelFile file) {
+    private Map<String, Object> described(Path path, ModelFile file) {
         Gguf header = file.header();
         var problems = new ArrayList<String>();
         var found = new LinkedHashMap<String, Object>();

@@ -23,9 +23,9 @@ import tools.jackson.databind.json.JsonMapper;
 final class LogitsCommand implements Callable<Integer> {
     private static final int SHOWN = 10;
 
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
+    @Option(names = "--model", required = true, paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(names = "--tokens", required = true, split = ",", paramLabel = "ID", description = "Token ids: 1,2,3")
     @SuppressWarnings("NullAway.Init")
@@ -62,6 +62,7 @@ final class LogitsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         int layers = KernelSettings.deviceLayers(deviceLayers);
+        Path model = Models.resolve(modelName);
         try (LocalModel local = LocalModel.open(
                 model,
                 KernelSettings.providerFor(kernels, device),

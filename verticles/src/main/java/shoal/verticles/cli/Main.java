@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import java.util.List;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import shoal.codec.base.MalformedException;
@@ -19,6 +20,8 @@ public final class Main {
 
     /** The property that tells which level the user has asked for. */
     static final String LEVEL_SET = "shoal.log.level.set";
+
+    private static final Pattern CONTROL = Pattern.compile("\\p{Cc}");
 
     private Main() {}
 
@@ -117,6 +120,6 @@ public final class Main {
 
     /** Control characters of a hostile file, such as a template's complaint, must not reach the terminal. */
     static String printable(String text) {
-        return text.replaceAll("\\p{Cc}", "?");
+        return CONTROL.matcher(text).replaceAll("?");
     }
 }

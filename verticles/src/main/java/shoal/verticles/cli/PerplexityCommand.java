@@ -33,9 +33,9 @@ import tools.jackson.databind.json.JsonMapper;
 final class PerplexityCommand implements Callable<Integer> {
     private static final long MAX_TEXT_BYTES = 256L << 20;
 
-    @Parameters(index = "0", paramLabel = "MODEL", description = "A GGUF file.")
+    @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(names = "--text", required = true, paramLabel = "FILE", description = "The text, in UTF-8.")
     @SuppressWarnings("NullAway.Init")
@@ -81,6 +81,7 @@ final class PerplexityCommand implements Callable<Integer> {
         var settings = new KernelSettings(
                 kernels == null || kernels.equals("auto") ? null : kernels,
                 threads == 0 ? KernelSettings.defaults().threads() : threads);
+        Path model = Models.resolve(modelName);
         try (ModelFile file = ModelFile.open(model);
                 Kernels opened = KernelChoice.of(settings).provider().open(settings)) {
             LocalModel.requireWhole(file.header());
@@ -117,7 +118,7 @@ final class PerplexityCommand implements Callable<Integer> {
 
     private Map<String, Object> described(Perplexity.Estimate found) {
         var described = new LinkedHashMap<String, Object>();
-        described.put("model", model.toString());
+        described.put("model", modelName);
         described.put("text", text.toString());
         described.put("context", context);
         described.put("chunks", found.chunks());

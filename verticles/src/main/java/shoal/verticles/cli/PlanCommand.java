@@ -48,8 +48,8 @@ final class PlanCommand implements Callable<Integer> {
             index = "0",
             arity = "0..1",
             paramLabel = "MODEL",
-            description = "A model, or the vocabulary file of a split one. Only its header is read.")
-    private @Nullable Path model;
+            description = Models.HELP + " The vocabulary file of a split model will do.")
+    private @Nullable String model;
 
     @Option(names = "--nodes", paramLabel = "FILE", description = "Machines as JSON; see docs/SWARM.md.")
     private @Nullable Path nodes;
@@ -69,17 +69,17 @@ final class PlanCommand implements Callable<Integer> {
         if (wish != null && (wish < 0 || wish > Frame.AskPlan.MAX_SEQUENCES)) {
             throw new IOException("--sequences is " + wish + ", allowed are 0.." + Frame.AskPlan.MAX_SEQUENCES + ".");
         }
-        Path file = model;
+        String name = model;
         Path machines = nodes;
-        boolean imagined = file != null || machines != null;
+        boolean imagined = name != null || machines != null;
         List<JsonNode> plans;
         if (door.isNamed() && bootstrap.isEmpty() && !imagined) {
             plans = List.of(door.get(wish == null ? "plan" : "plan?sequences=" + wish));
         } else if (!door.isNamed() && !bootstrap.isEmpty() && !imagined) {
             plans = ofSwarm(wish);
-        } else if (!door.isNamed() && bootstrap.isEmpty() && file != null && machines != null) {
-            plans = List.of(
-                    JsonMapper.shared().valueToTree(ImaginedSwarm.read(machines).plan(file, wish == null ? 0 : wish)));
+        } else if (!door.isNamed() && bootstrap.isEmpty() && name != null && machines != null) {
+            plans = List.of(JsonMapper.shared()
+                    .valueToTree(ImaginedSwarm.read(machines).plan(Models.resolve(name), wish == null ? 0 : wish)));
         } else {
             throw new IOException(
                     "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model and machines "

@@ -23,9 +23,9 @@ import tools.jackson.databind.json.JsonMapper;
         description = "Write a model in other tensor types: the same bytes as llama.cpp's llama-quantize.",
         mixinStandardHelpOptions = true)
 final class QuantizeCommand implements Callable<Integer> {
-    @Parameters(index = "0", paramLabel = "IN", description = "A GGUF file in F32, F16 or BF16.")
+    @Parameters(index = "0", paramLabel = "IN", description = "A model in F32, F16 or BF16. " + Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path in;
+    private String modelName;
 
     @Parameters(index = "1", paramLabel = "OUT", description = "The file to write.")
     @SuppressWarnings("NullAway.Init")
@@ -63,10 +63,11 @@ final class QuantizeCommand implements Callable<Integer> {
             throw new ProfileException("--threads is " + threads + ", allowed 0.." + KernelSettings.MAX_THREADS + ".");
         }
         int count = threads == 0 ? KernelSettings.defaults().threads() : threads;
+        var request = new ModelQuantizer.Request(FileType.of(type, ModelQuantizer.TYPES), pure, requantise, count);
+        Path in = Models.resolve(modelName);
         var progress = new ProgressLine("writing " + out);
         ModelQuantizer.Result result;
         try {
-            var request = new ModelQuantizer.Request(FileType.of(type, ModelQuantizer.TYPES), pure, requantise, count);
             result = ModelQuantizer.quantise(in, out, request, progress::bytes);
         } catch (MalformedException malformed) {
             throw LocalModel.inFile(in, malformed);

@@ -16,9 +16,9 @@ import shoal.verticles.store.ModelSplitter;
         description = "Cut a model by layers into shards and a vocabulary file.",
         mixinStandardHelpOptions = true)
 final class SplitCommand implements Callable<Integer> {
-    @Parameters(index = "0", paramLabel = "MODEL", description = "A GGUF file, or one of a set that llama.cpp split.")
+    @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(
             names = "--shards",
@@ -45,7 +45,7 @@ final class SplitCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ModelManifest manifest = new ModelSplitter().split(model, shards, directory, prefix);
+        ModelManifest manifest = new ModelSplitter().split(Models.resolve(modelName), shards, directory, prefix);
         for (ModelManifest.Shard shard : manifest.shards()) {
             System.out.printf(
                     "%s  layers %s  %,d bytes  %s%n",

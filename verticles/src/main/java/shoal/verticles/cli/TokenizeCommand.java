@@ -23,10 +23,10 @@ final class TokenizeCommand implements Callable<Integer> {
     @Option(
             names = "--model",
             required = true,
-            paramLabel = "FILE",
-            description = "A GGUF file; its metadata is enough.")
+            paramLabel = "MODEL",
+            description = Models.HELP + " Its metadata is enough.")
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(names = "--no-special", description = "Add no special tokens and read none in the text.")
     private boolean noSpecial;
@@ -40,6 +40,7 @@ final class TokenizeCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        Path model = Models.resolve(modelName);
         try (ModelFile file = ModelFile.open(model)) {
             var tokens = LocalModel.boxed(Tokenizers.of(file.header()).encode(text, !noSpecial, !noSpecial));
             System.out.println(

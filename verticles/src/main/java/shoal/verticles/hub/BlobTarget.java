@@ -1,0 +1,71 @@
+package shoal.verticles.hub;
+
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.ResumableDownload;
+
+/** The partial download of a file whose size and hash the hub has listed. */
+final class BlobTarget implements ResumableDownload.Target {
+    /** A smaller file is there before anybody could read its bar. */
+    private static final long SHOWN_FROM_BYTES = 1 << 20;
+
+    private final HubFile file;
+    private final Path partial;
+    private final ResolveListener listener;
+    private @Nullable MessageDigest digest;
+
+    BlobTarget(HubFile file, Path partial, ResolveListener listener) {
+        this.file = file;
+        this.partial = partial;
+        this.listener = listener;
+    }
+
+    @Override
+    public Path partial() {
+        return partial;
+    }
+
+    @Override
+    public ResumableDownload.Resume resume() {
+        return new ResumableDownload.Resume(
+                Math.clamp(file.size() - 1, 0, partial.toFile().length()), "");
+    }
+
+    @Override
+    public long accept(long offset, long size, String validator) throws PermanentFailureException {
+        if (size >= 0 && size != file.size()) {
+            throw new PermanentFailureException(String.format(
+                    Locale.ROOT,
+                    "the hub lists %s with %,d bytes, but the server offers %,d. Check the proxy or mirror.",
+                    file.path(),
+                    file.size(),
+                    size));
+        }
+        return file.size();
+    }
+
+    @Override
+    public Consumer<ByteBuffer> newHasher(long size) {
+        digest = file.newDigest();
+        return digest::update;
+    }
+
+    @Override
+    public void progress(long done, long size) {
+        if (size >= SHOWN_FROM_BYTES) {
+            listener.progress(file.path(), done, size);
+        }
+    }
+
+    /** The hash of what arrived. It can be asked once, after the download. */
+    String hash() {
+        return HexFormat.of().formatHex(Objects.requireNonNull(digest).digest());
+    }
+}

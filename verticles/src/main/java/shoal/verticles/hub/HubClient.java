@@ -1,0 +1,214 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.web.HttpStatusException;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.ResumableDownload;
+import shoal.verticles.web.Retries;
+import shoal.verticles.web.WebClient;
+import shoal.verticles.web.WebResponse;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** The hub's HTTP API for one repository. Each failure becomes one line with cause and remedy. */
+final class HubClient {
+    private static final int LIST_ATTEMPTS = 3;
+    private static final int MAX_JSON_BYTES = 16 << 20;
+    private static final int MAX_PAGES = 2_000;
+    private static final int MAX_FILES = 100_000;
+    private static final Pattern NEXT_PAGE = Pattern.compile("<([^<>]*)>\\s*;\\s*rel=\"?next\\b");
+
+    private final HubSettings settings;
+    private final HubAddress address;
+    private final ResolveListener listener;
+    private final Retries.Sleeper sleeper;
+    private final WebClient web;
+
+    private record Page(JsonNode json, @Nullable URI next) {}
+
+    /** @throws HubUnavailableException in offline mode */
+    HubClient(HubSettings settings, HubAddress address, ResolveListener listener, Retries.Sleeper sleeper)
+            throws IOException {
+        String offline = settings.offlineVariable();
+        if (offline != null) {
+            throw new HubUnavailableException(address.repository() + " needs files that are not in "
+                    + settings.hubCache() + ", and " + offline + " forbids downloads. Unset it for one start.");
+        }
+        this.settings = settings;
+        this.address = address;
+        this.listener = listener;
+        this.sleeper = sleeper;
+        this.web = settings.newClient();
+    }
+
+    /** The commit that the address' revision stands for now. */
+    String commit() throws IOException {
+        String commit = page(api("revision/" + encode(address.revision())))
+                .json
+                .path("sha")
+                .asString("");
+        if (!HubFile.isGitId(commit)) {
+            throw notAHub();
+        }
+        return commit;
+    }
+
+    List<HubFile> files(String commit) throws IOException {
+        var files = new ArrayList<HubFile>();
+        var seen = new HashSet<URI>();
+        URI next = api("tree/" + commit + "?recursive=true&expand=false");
+        while (next != null) {
+            if (!seen.add(next) || seen.size() > MAX_PAGES || files.size() > MAX_FILES) {
+                throw new IOException("the list of " + address.repository() + " does not end within " + MAX_FILES
+                        + " files and " + MAX_PAGES + " pages. Download the model's file with 'shoal fetch URL'.");
+            }
+            Page page = page(next);
+            if (!page.json.isArray()) {
+                throw notAHub();
+            }
+            for (JsonNode entry : page.json) {
+                if (entry.path("type").asString("").equals("file")) {
+                    files.add(file(entry));
+                }
+            }
+            next = page.next;
+        }
+        return files;
+    }
+
+    private HubFile file(JsonNode entry) throws IOException {
+        String sha256 = entry.path("lfs").path("oid").asString("");
+        if (sha256.startsWith("*")) { // The hub lists a gated repository to everyone, but masks its hashes.
+            throw new IOException(gated());
+        }
+        return new HubFile(
+                entry.path("path").asString(""),
+                entry.path("size").asLong(-1),
+                entry.path("oid").asString(""),
+                sha256,
+                entry.path("xetHash").asString(""));
+    }
+
+    /** Completes {@code partial} and checks it against the listed hash. A file that fails the check is deleted. */
+    void download(String commit, HubFile file, Path partial) throws IOException {
+        URI source = URI.create(settings.endpoint() + "/" + address.repository() + "/resolve/" + commit + "/"
+                + encode(file.path()).replace("%2F", "/"));
+        boolean resumed = Files.exists(partial);
+        var target = new BlobTarget(file, partial, listener);
+        try {
+            new ResumableDownload(web, source, settings.downloadTimeout(), 0, target)
+                    .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, listener::note));
+        } catch (IOException failure) {
+            throw explain(failure, file.path());
+        }
+        String found = target.hash();
+        if (found.equals(file.hash())) {
+            return;
+        }
+        Files.delete(partial);
+        if (!resumed) {
+            throw new IOException(file.path() + " arrived with the hash " + found + ", but the hub lists " + file.hash()
+                    + ". It was deleted; try again, and check the proxy or mirror if it recurs.");
+        }
+        listener.note(file.path() + " is damaged after resuming; downloading it from the start");
+        download(commit, file, partial);
+    }
+
+    private Page page(URI source) throws IOException {
+        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener::note);
+        try {
+            while (true) {
+                try (WebResponse response = web.get(source, Map.of(), settings.listTimeout())) {
+                    JsonNode json = JsonMapper.shared().readTree(response.body().readNBytes(MAX_JSON_BYTES));
+                    Matcher next = NEXT_PAGE.matcher(response.header("Link"));
+                    return new Page(json, next.find() ? WebClient.follow(response.address(), next.group(1)) : null);
+                } catch (IOException failure) {
+                    retries.awaitNext(failure);
+                }
+            }
+        } catch (JacksonException noJson) {
+            throw notAHub();
+        } catch (IOException failure) {
+            throw explain(failure, "");
+        }
+    }
+
+    /** @param file that was asked for; empty for the repository's list */
+    private IOException explain(IOException failure, String file) throws IOException {
+        if (failure instanceof PermanentFailureException || failure instanceof FileSystemException) {
+            return failure;
+        }
+        if (failure instanceof HttpStatusException refusal && !refusal.isTransient()) {
+            return new IOException(explainRefusal(refusal, file), failure);
+        }
+        boolean answered = failure instanceof HttpStatusException || failure.getCause() instanceof HttpStatusException;
+        return new HubUnavailableException(
+                address.repository() + " cannot be downloaded from " + hub() + ": " + WebClient.reason(failure)
+                        + (answered ? ". Try again later" : ". Check the connection and try again")
+                        + (file.isEmpty() ? "." : "; the download will resume."));
+    }
+
+    private String explainRefusal(HttpStatusException refusal, String file) throws IOException {
+        String code = refusal.header("X-Error-Code");
+        if (code.equals("GatedRepo")) {
+            return gated();
+        }
+        if (code.equals("RevisionNotFound")) {
+            return address.repository() + " has no branch, tag or commit '" + address.revision()
+                    + "'. Check it, or leave it out for main.";
+        }
+        boolean hasToken = !settings.token().isEmpty();
+        if (refusal.status() == 401 && hasToken && !code.equals("RepoNotFound")) {
+            return hub() + " does not accept the access token. Renew it in HF_TOKEN or with 'hf auth login'.";
+        }
+        // Without a token the hub answers 401 for missing and private repositories alike.
+        if (file.isEmpty() && (refusal.status() == 401 || refusal.status() == 404)) {
+            return address.repository() + " is no path here and no repository on " + hub()
+                    + ". Check the name; if it is private, "
+                    + (hasToken ? "use a token that may read it." : "set HF_TOKEN.");
+        }
+        String said = refusal.header("X-Error-Message");
+        return hub() + " answers " + refusal.status() + " for " + (file.isEmpty() ? "" : file + " of ")
+                + address.repository() + (said.isEmpty() ? "" : " (" + said + ")")
+                + ". Check the name, and that you may read it there.";
+    }
+
+    private String gated() throws IOException {
+        return address.repository() + " is gated. Ask for access at " + hub() + "/" + address.repository()
+                + (settings.token().isEmpty()
+                        ? ", then set HF_TOKEN to a token of that account."
+                        : " with your token's account, and let the token read gated repositories.");
+    }
+
+    private HubUnavailableException notAHub() {
+        return new HubUnavailableException(
+                hub()
+                        + " does not answer as the hub's API does. Check HF_ENDPOINT, and whether the network asks for a login.");
+    }
+
+    private String hub() {
+        return WebClient.shown(URI.create(settings.endpoint()));
+    }
+
+    private URI api(String request) {
+        return URI.create(settings.endpoint() + "/api/models/" + address.repository() + "/" + request);
+    }
+
+    private static String encode(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
+    }
+}

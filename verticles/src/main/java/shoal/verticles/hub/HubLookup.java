@@ -1,0 +1,102 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.web.Retries;
+
+/** Chooses the commit that serves an address: the cached one if it has what is needed, else the one that the hub names now. */
+final class HubLookup {
+    private final HubSettings settings;
+    private final HubAddress address;
+    private final ResolveListener listener;
+    private final Retries.Sleeper sleeper;
+    private final RepositoryCache cache;
+    private final @Nullable String cachedCommit;
+    private final @Nullable List<HubFile> cachedList;
+
+    HubLookup(HubSettings settings, HubAddress address, ResolveListener listener, Retries.Sleeper sleeper)
+            throws IOException {
+        this.settings = settings;
+        this.address = address;
+        this.listener = listener;
+        this.sleeper = sleeper;
+        cache = new RepositoryCache(settings.hubCache(), address);
+        cachedCommit = cache.commit(address.revision());
+        cachedList = cachedCommit == null ? null : cache.files(cachedCommit);
+    }
+
+    <T> T run(ModelSource.Use<T> use) throws IOException {
+        MalformedException refusal = null;
+        if (cachedCommit != null && cachedList != null && (settings.offlineVariable() != null || !settings.refresh())) {
+            try {
+                return at(cachedCommit, cachedList, null, use);
+            } catch (NoSuchFileException notCached) {
+                // The hub is asked below.
+            } catch (MalformedException ofThisCommit) {
+                refusal = ofThisCommit; // It stands unless there is a newer commit.
+            }
+        }
+        HubClient client;
+        String commit;
+        try {
+            client = new HubClient(settings, address, listener, sleeper);
+            commit = client.commit();
+        } catch (HubUnavailableException unavailable) {
+            if (refusal != null) {
+                throw refusal;
+            }
+            return withoutHub(use, unavailable);
+        }
+        if (refusal != null && commit.equals(cachedCommit)) {
+            throw refusal;
+        }
+        return withHub(client, commit, use);
+    }
+
+    private <T> T withHub(HubClient client, String commit, ModelSource.Use<T> use) throws IOException {
+        boolean isUpdate = cachedCommit != null && !cachedCommit.equals(commit);
+        List<HubFile> files = cachedList == null || isUpdate ? client.files(commit) : cachedList;
+        if (!isUpdate) {
+            cache.remember(address.revision(), commit, files);
+        }
+        T result = at(commit, files, client, use);
+        if (isUpdate) { // The ref moves last, so that a failed update leaves the older commit in use.
+            cache.remember(address.revision(), commit, files);
+        }
+        return result;
+    }
+
+    private <T> T at(String commit, List<HubFile> files, @Nullable HubClient client, ModelSource.Use<T> use)
+            throws IOException {
+        return use.of(new HubSnapshot(address, cache, commit, files, client, listener), address.path(), address.tag());
+    }
+
+    private <T> T withoutHub(ModelSource.Use<T> use, HubUnavailableException unavailable) throws IOException {
+        if (cachedCommit == null || !Files.isDirectory(cache.snapshot(cachedCommit))) {
+            throw unavailable;
+        }
+        LocalFolder snapshot = LocalFolder.ofSnapshot(cache.snapshot(cachedCommit), address);
+        var cached = new GgufChoice(snapshot.paths());
+        String hint = cached.isEmpty() ? "" : " The cache has " + cached.tags() + ".";
+        if (cachedList == null) { // Without a list, only trying shows whether the snapshot is enough.
+            try {
+                return use.of(snapshot, address.path(), address.tag());
+            } catch (MalformedException incomplete) {
+                hint = " As it is, " + incomplete.getMessage();
+            }
+        } else if (settings.refresh()) {
+            try {
+                T result = at(cachedCommit, cachedList, null, use);
+                listener.note("the hub does not answer; using the cached copy of " + address.repository());
+                return result;
+            } catch (NoSuchFileException notCached) {
+                // The hub's failure is the cause to report.
+            }
+        }
+        throw new HubUnavailableException(unavailable.getMessage() + hint);
+    }
+}

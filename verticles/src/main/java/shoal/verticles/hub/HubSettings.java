@@ -1,0 +1,130 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.web.WebClient;
+
+/** The environment variables of {@code huggingface_hub}, with its defaults and precedence. An empty value counts as unset. */
+final class HubSettings {
+    private static final Pattern VARIABLE = Pattern.compile("\\$(?:\\{(\\w+)}|(\\w+))");
+
+    private final Map<String, String> environment;
+
+    HubSettings(Map<String, String> environment) {
+        this.environment = environment;
+    }
+
+    /** Without a slash at the end. */
+    String endpoint() {
+        String text = first("HF_ENDPOINT");
+        return text.isEmpty() ? "https://huggingface.co" : text.replaceFirst("/+$", "");
+    }
+
+    Path hubCache() {
+        return path(home().resolve("hub"), "HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE");
+    }
+
+    /** The place that the hub's client sets aside for what other programs derive from downloads. */
+    Path conversionCache() {
+        return path(home().resolve("assets"), "HF_ASSETS_CACHE", "HUGGINGFACE_ASSETS_CACHE")
+                .resolve("shoal");
+    }
+
+    /** The variable that forbids requests, or null if they are allowed. */
+    @Nullable String offlineVariable() {
+        String variable = first("HF_HUB_OFFLINE").isEmpty() ? "TRANSFORMERS_OFFLINE" : "HF_HUB_OFFLINE";
+        return isTrue(variable) ? variable : null;
+    }
+
+    /** Whether the hub is asked for a newer commit even though the cache has the model. */
+    boolean refresh() {
+        return isTrue("SHOAL_HUB_REFRESH");
+    }
+
+    Duration listTimeout() {
+        return seconds("HF_HUB_ETAG_TIMEOUT", 10);
+    }
+
+    Duration downloadTimeout() {
+        return seconds("HF_HUB_DOWNLOAD_TIMEOUT", 60);
+    }
+
+    /** Empty if there is none. */
+    String token() throws IOException {
+        if (isTrue("HF_HUB_DISABLE_IMPLICIT_TOKEN")) {
+            return "";
+        }
+        String token = first("HF_TOKEN", "HUGGING_FACE_HUB_TOKEN");
+        String source = "HF_TOKEN";
+        Path file = path(home().resolve("token"), "HF_TOKEN_PATH");
+        if (token.isEmpty() && Files.isRegularFile(file)) {
+            token = TextFile.read(file).strip();
+            source = file.toString();
+        }
+        if (!token.matches("[!-~]*")) {
+            throw new MalformedException(source + " holds more than a token. Put the access token alone there.");
+        }
+        return token;
+    }
+
+    WebClient newClient() throws IOException {
+        try {
+            URI origin = new URI(endpoint());
+            if (WebClient.isHttp(origin)) {
+                String token = token();
+                return new WebClient(environment, token.isEmpty() ? null : new WebClient.Bearer(origin, token));
+            }
+        } catch (URISyntaxException malformed) {
+            // The message below covers this too.
+        }
+        throw new MalformedException(
+                "HF_ENDPOINT is '" + endpoint() + "'. Set it to an address that begins with https://, or unset it.");
+    }
+
+    private Path home() {
+        return path(path(Path.of(userHome(), ".cache"), "XDG_CACHE_HOME").resolve("huggingface"), "HF_HOME");
+    }
+
+    private String userHome() {
+        return first("HOME").isEmpty() ? System.getProperty("user.home") : first("HOME");
+    }
+
+    private Path path(Path fallback, String... variables) {
+        String text = first(variables).replaceFirst("^~(?=/|$)", Matcher.quoteReplacement(userHome()));
+        String expanded = VARIABLE.matcher(text)
+                .replaceAll(found -> Matcher.quoteReplacement(
+                        environment.getOrDefault(found.group(found.group(1) == null ? 2 : 1), found.group())));
+        return text.isEmpty() ? fallback : Path.of(expanded).toAbsolutePath();
+    }
+
+    private Duration seconds(String variable, int fallback) {
+        String text = first(variable);
+        if (!text.matches("\\d{0,15}")) {
+            throw new MalformedException(variable + " is '" + text + "'. Set it to a whole number of seconds.");
+        }
+        return Duration.ofSeconds(text.matches("0*") ? fallback : Long.parseLong(text));
+    }
+
+    private boolean isTrue(String variable) {
+        return first(variable).matches("(?i)1|on|yes|true");
+    }
+
+    private String first(String... variables) {
+        return Stream.of(variables)
+                .map(variable -> environment.getOrDefault(variable, "").strip())
+                .filter(value -> !value.isEmpty())
+                .findFirst()
+                .orElse("");
+    }
+}

@@ -1,0 +1,187 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.make.FileType;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.SplitSet;
+import shoal.verticles.web.Retries;
+
+/**
+ * Turns what a user gives as a model into a GGUF file on this machine. A path that exists wins over a repository of the same name,
+ * and the hub is asked only for what the cache lacks. All methods block.
+ */
+public final class ModelResolver {
+    private static final int MAX_LFS_POINTER_BYTES = 1024;
+
+    private final HubSettings settings;
+    private final ResolveListener listener;
+    private final Retries.Sleeper sleeper;
+
+    /**
+     * A folder of safetensors on this machine.
+     *
+     * @param type to convert to; null for the publisher's precision
+     */
+    public record Checkpoint(Path folder, @Nullable FileType type) {}
+
+    public ModelResolver(Map<String, String> environment, ResolveListener listener) {
+        this(environment, listener, Thread::sleep);
+    }
+
+    ModelResolver(Map<String, String> environment, ResolveListener listener, Retries.Sleeper sleeper) {
+        this.settings = new HubSettings(environment);
+        this.listener = listener;
+        this.sleeper = sleeper;
+    }
+
+    /**
+     * Downloads and converts as needed.
+     *
+     * @return a GGUF file, perhaps a symbolic link; the other parts of a set lie beside it, not beside its target
+     * @throws HubUnavailableException if something is missing and the hub cannot be asked
+     */
+    public Path resolve(String name) throws IOException {
+        Path local = existing(name);
+        Path file =
+                local != null && !Files.isDirectory(local) && !isOfCheckpoint(local) ? local : locate(name, this::gguf);
+        for (String part : SplitSet.fileNames(String.valueOf(file.getFileName()))) {
+            refuseLfsPointer(file.resolveSibling(part));
+        }
+        return file;
+    }
+
+    /**
+     * Brings the safetensors that a name points to, and converts nothing.
+     *
+     * @param type null to take the one behind the name's colon, if any
+     * @param output the folder that must have room for the converted file
+     */
+    public Checkpoint checkpoint(String name, @Nullable FileType type, Path output) throws IOException {
+        return locate(name, (source, path, tag) -> {
+            FileType tagged = conversionType(source, tag);
+            if (type != null && tagged != null && type != tagged) {
+                throw new MalformedException("both " + tagged + " and " + type + " are asked for. Give one type.");
+            }
+            SourceFolder folder = SourceFolder.at(source, path);
+            var checkpoint = new Checkpoint(folder.location(), type == null ? tagged : type);
+            if (source instanceof HubSnapshot) {
+                folder.fetchCheckpoint(checkpoint.type, output);
+            }
+            return checkpoint;
+        });
+    }
+
+    private <T> T locate(String name, ModelSource.Use<T> use) throws IOException {
+        if (name.isBlank()) {
+            throw new MalformedException("the model's name is empty. Give a GGUF file, a folder or hf.co/OWNER/REPO.");
+        }
+        Path local = existing(name);
+        String tag = "";
+        int colon = name.lastIndexOf(':');
+        if (local == null && colon > 0 && !name.contains("://")) {
+            local = existing(name.substring(0, colon));
+            tag = name.substring(colon + 1);
+        }
+        if (local == null) {
+            HubAddress address = HubAddress.parse(name, settings.endpoint());
+            if (address == null) {
+                throw new IOException(
+                        name + " does not exist; check the path, or name a published model as hf.co/OWNER/REPO");
+            }
+            return new HubLookup(settings, address, listener, sleeper).run(use);
+        }
+        if (Files.isDirectory(local)) {
+            return use.of(LocalFolder.of(local), "", tag);
+        }
+        if (!isOfCheckpoint(local)) {
+            throw new MalformedException(local
+                    + " is a file, not a folder of safetensors. 'shoal quantize' gives a GGUF file another type.");
+        }
+        return use.of(
+                LocalFolder.of(Objects.requireNonNull(local.toAbsolutePath().getParent())), "", tag);
+    }
+
+    private Path gguf(ModelSource source, String path, String tag) throws IOException {
+        SourceFolder folder = SourceFolder.at(source, path);
+        if (GgufChoice.isGguf(path) && source.paths().contains(path)) {
+            if (!tag.isEmpty()) {
+                throw new MalformedException("the address names both " + path + " and :" + tag + ". Give one of them.");
+            }
+            return withAllParts(folder, path.substring(folder.prefix().length()));
+        }
+        var choice = new GgufChoice(folder.paths());
+        List<String> found = choice.matching(tag);
+        if (choice.isEmpty() || (folder.isCheckpoint() && (tag.isEmpty() || found.isEmpty()))) {
+            return new Conversions(settings.conversionCache(), listener).converted(folder, conversionType(source, tag));
+        }
+        if (found.isEmpty()) {
+            throw new MalformedException(source.label() + " has no quantisation '" + tag
+                    + "'. Name one of these behind the colon: " + choice.tags() + ".");
+        }
+        if (found.size() > 1) {
+            throw new MalformedException(source.label()
+                    + (source.isMutable()
+                            ? " is a directory; name a GGUF file in it: "
+                            : " has several such models. Name one behind a colon: ")
+                    + GgufChoice.listed(found, UnaryOperator.identity()) + ".");
+        }
+        return withAllParts(folder, found.getFirst());
+    }
+
+    private static Path withAllParts(SourceFolder folder, String path) throws IOException {
+        List<String> parts = SplitSet.fileNames(path);
+        folder.fetch(parts, new DiskSpace());
+        return folder.location().resolve(parts.getFirst());
+    }
+
+    private static @Nullable FileType conversionType(ModelSource source, String tag) {
+        try {
+            return tag.isEmpty() ? null : FileType.of(GgufChoice.normalised(tag), ModelConverter.types());
+        } catch (IllegalArgumentException unknown) {
+            throw new MalformedException(
+                    source.label() + " has no quantisation '" + tag + "'. Safetensors can be converted to "
+                            + ModelConverter.types().stream()
+                                    .map(FileType::name)
+                                    .collect(Collectors.joining(", ")) + ".",
+                    unknown);
+        }
+    }
+
+    private static @Nullable Path existing(String name) throws AccessDeniedException {
+        try {
+            Path path = Path.of(name);
+            path.getFileSystem().provider().checkAccess(path);
+            return name.isEmpty() ? null : path;
+        } catch (AccessDeniedException forbidden) {
+            throw forbidden;
+        } catch (IOException | InvalidPathException absent) {
+            return null;
+        }
+    }
+
+    private static boolean isOfCheckpoint(Path file) {
+        return String.valueOf(file.getFileName()).matches("config\\.json|.*\\.safetensors(\\.index\\.json)?");
+    }
+
+    private static void refuseLfsPointer(Path file) throws IOException {
+        if (Files.isRegularFile(file)
+                && Files.size(file) < MAX_LFS_POINTER_BYTES
+                && Files.readString(file, StandardCharsets.ISO_8859_1).startsWith("version https://git-lfs.")) {
+            throw new MalformedException(
+                    file
+                            + " is a Git LFS pointer, not the model. Run 'git lfs pull' in its clone, or name the model as hf.co/OWNER/REPO.");
+        }
+    }
+}

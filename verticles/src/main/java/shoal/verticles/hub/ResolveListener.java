@@ -1,0 +1,10 @@
+package shoal.verticles.hub;
+
+/** Hears of downloads and conversions. A model that is ready on disk causes no call. */
+public interface ResolveListener {
+    /** One line about what starts now, or what is waited for. */
+    void note(String line);
+
+    /** Bytes of one file. It may be called from any thread. */
+    void progress(String file, long done, long total);
+}

@@ -1,0 +1,103 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.make.FileType;
+import shoal.codec.base.MalformedException;
+
+/**
+ * The folder of a source that a name points to.
+ *
+ * @param prefix empty for the source's root, else a path that ends with a slash
+ */
+record SourceFolder(ModelSource source, String prefix) {
+    /** @param path a folder, a file that stands for its folder, or nothing for the root */
+    static SourceFolder at(ModelSource source, String path) {
+        if (path.isEmpty() || source.paths().contains(path)) {
+            return new SourceFolder(source, path.substring(0, path.lastIndexOf('/') + 1));
+        }
+        var folder = new SourceFolder(source, path + "/");
+        if (folder.paths().isEmpty()) {
+            var there = new GgufChoice(source.paths());
+            throw new MalformedException(source.label() + " has no file or folder '" + path + "'. "
+                    + (there.isEmpty()
+                            ? "Check the address."
+                            : "Name one of these behind a colon: " + there.tags() + "."));
+        }
+        return folder;
+    }
+
+    Path location() {
+        return source.root().resolve(prefix);
+    }
+
+    /** Its files and those of its subfolders, relative to it. */
+    List<String> paths() {
+        return source.paths().stream()
+                .filter(path -> path.startsWith(prefix))
+                .map(path -> path.substring(prefix.length()))
+                .toList();
+    }
+
+    /** The files directly in it. */
+    List<String> names() {
+        return paths().stream().filter(path -> !path.contains("/")).toList();
+    }
+
+    /** Whether it holds a whole model in safetensors, which a LoRA adapter is not. */
+    boolean isCheckpoint() {
+        List<String> names = names();
+        return names.contains("config.json")
+                && names.stream().anyMatch(name -> name.endsWith(".safetensors") && !name.startsWith("adapter_"));
+    }
+
+    /** Brings these files. It refuses before any download if one of them does not exist. */
+    void fetch(List<String> wanted, DiskSpace later) throws IOException {
+        var there = new HashSet<>(paths());
+        for (String path : wanted) {
+            if (!there.contains(path)) {
+                throw new MalformedException(source.label() + " lacks " + prefix + path
+                        + ", a part of the model. Use a complete copy or another quantisation.");
+            }
+        }
+        source.fetch(wanted.stream().map(path -> prefix + path).toList(), later);
+    }
+
+    /**
+     * Brings what the converter reads. The small files come first, so that a model that cannot be converted is refused before its
+     * weights travel.
+     *
+     * @param output the folder that the converted file will be written to
+     */
+    void fetchCheckpoint(@Nullable FileType type, Path output) throws IOException {
+        fetch(descriptionFiles(), new DiskSpace());
+        List<String> weights;
+        try {
+            weights = ModelConverter.weightFiles(location(), names());
+        } catch (MalformedException refusal) {
+            throw labelled(refusal);
+        }
+        long bytes = 0;
+        for (String name : weights) {
+            bytes += source.size(prefix + name);
+        }
+        fetch(weights, new DiskSpace().add(output, ModelConverter.estimateBytes(bytes, type)));
+    }
+
+    List<String> descriptionFiles() {
+        try {
+            return ModelConverter.descriptionFiles(names());
+        } catch (MalformedException refusal) {
+            throw labelled(refusal);
+        }
+    }
+
+    /** The converter's refusal, under the name that the user gave. */
+    MalformedException labelled(MalformedException refusal) {
+        return new MalformedException(source.label() + ": " + refusal.getMessage(), refusal);
+    }
+}

@@ -1,0 +1,98 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.hub.LocalHub;
+import shoal.verticles.hub.SmallCheckpoint;
+
+/** The finished program takes models by name, from a hub on loopback. */
+final class ModelNamesIT {
+    private static final String NAME = "https://hf.co/" + LocalHub.REPOSITORY;
+
+    @TempDir
+    private Path directory;
+
+    private final LocalHub hub = new LocalHub();
+    private Program program;
+
+    @BeforeEach
+    void open() {
+        program = new Program(directory);
+        program.environment("HF_ENDPOINT", hub.endpoint());
+        program.environment("HF_HUB_CACHE", directory.resolve("hub").toString());
+        program.environment("HF_ASSETS_CACHE", directory.resolve("assets").toString());
+        program.environment("HF_HUB_OFFLINE", "0");
+        program.environment("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1");
+    }
+
+    @AfterEach
+    void close() {
+        program.close();
+        hub.close();
+    }
+
+    @Test
+    void everyCommandTakesAName() throws IOException {
+        hub.files.putAll(SmallCheckpoint.files(1));
+        Path home = Files.createDirectories(directory.resolve("user"));
+        Files.writeString(home.resolve("text"), "xyz ".repeat(30));
+        Files.writeString(home.resolve("messages"), "{\"messages\":[{\"role\":\"user\",\"content\":\"hi\"}]}");
+        Files.writeString(home.resolve("nodes"), "{\"nodes\":[{\"name\":\"desk\",\"memory\":\"16G\"}]}");
+        assertPrints("tokenize --model @ abc", "256 99");
+        hub.close();
+        assertPrints("inspect @:Q8_0", "Q8_0");
+        assertPrints("generate --model @ --draft @:Q8_0 --prompt abc --tokens 4 --json", "\"drafted\"");
+        assertPrints("chat --model @ --tokens 4 --json", "");
+        assertPrints("logits --model @ --tokens 1,2 --json", "\"logits\"");
+        assertPrints("perplexity @ --text text --context 16", "perplexity");
+        assertPrints("apply-template --model @ --input messages", "Q: hi");
+        assertPrints("plan @ --nodes nodes", "minimised");
+        assertPrints("split @ --shards 1 --out shards", "vocabulary.gguf");
+        assertPrints("quantize @ quantised.gguf Q8_0", "Q8_0");
+        assertPrints("convert @:Q8_0 converted.gguf", "Q8_0");
+    }
+
+    @Test
+    void aSecondProcessWaitsAndResumesWhatAKilledOneLeft() throws Exception {
+        byte[] model = Files.readAllBytes(Program.MODEL);
+        hub.files.put("stories.gguf", model);
+        var resumed = new CountDownLatch(1);
+        hub.fault = exchange -> {
+            if (!LocalHub.isDownload(exchange) || hub.downloads().size() > 2) {
+                return false;
+            }
+            if (hub.downloads().size() == 1) {
+                return LocalHub.beginning(exchange, model, 1_500_000);
+            }
+            resumed.countDown(); // The first process has written what it got, and holds the lock.
+            new CountDownLatch(1).await();
+            return true;
+        };
+        Program.Running first = program.start("first", "inspect", NAME);
+        assertTrue(resumed.await(2, TimeUnit.MINUTES), first::said);
+        Program.Running second = program.start("second", "inspect", NAME, "--json");
+        second.awaitLog("waiting for another process");
+        first.kill();
+        assertEquals(0, second.awaitExit(), second::said);
+        assertEquals("bytes=1500000-", hub.downloads().getLast().range());
+        assertEquals(
+                -1,
+                Files.mismatch(Program.MODEL, Path.of(second.json().path("file").asString())));
+    }
+
+    private void assertPrints(String command, String expected) {
+        Program.Running run = program.run("user", command.replace("@", NAME).split(" "));
+        assertEquals(0, run.awaitExit(), () -> command + ": " + run.said());
+        assertTrue(run.out().contains(expected), () -> command + ": " + run.said());
+    }
+}

@@ -1,0 +1,95 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/** Trained models give the right tokens in one process, and the same ones over a swarm that loses a node. */
+final class PublishedModelsIT {
+    @TempDir
+    private Path directory;
+
+    private Program program;
+
+    @BeforeEach
+    void open() {
+        program = new Program(directory);
+    }
+
+    @AfterEach
+    void close() {
+        program.close();
+    }
+
+    @Test
+    void smolLm2GivesTheTokensOfTransformers() throws IOException {
+        JsonNode references = PublishedModels.smolReferences();
+        PublishedModels.requireSmol();
+        program.environment("HF_HUB_OFFLINE", "1");
+        assertFalse(references.isEmpty());
+        for (JsonNode reference : references) {
+            String question = reference.path("question").asString();
+            assumeTrue(
+                    Charset.forName(System.getProperty("native.encoding"))
+                            .newEncoder()
+                            .canEncode(question),
+                    "the locale cannot pass this question; set LC_ALL=C.UTF-8");
+            JsonNode answer = askSmol(question);
+            assertEquals(reference.path("prompt_tokens"), answer.path("prompt_tokens"));
+            List<JsonNode> expected = reference.path("tokens").valueStream().toList();
+            // transformers lists the token that ends an answer, and Shoal does not.
+            int count = expected.size() - (answer.path("stopped").asString().equals("length") ? 0 : 1);
+            assertEquals(
+                    expected.subList(0, count),
+                    answer.path("tokens").valueStream().toList());
+        }
+    }
+
+    @Test
+    void smolLm2AnswersAlikeOverASwarm() throws IOException {
+        PublishedModels.requireSmol();
+        JsonNode alone = askSmol("How do bees make honey?");
+        assertTrue(alone.path("text").asString().contains("nectar"), alone::toString);
+        assertAlike(alone, run("demo", "--model", PublishedModels.SMOL, "--kill", "--json"));
+    }
+
+    /** Its activations pass the largest value of F16. */
+    @Test
+    @Tag("slow")
+    void gemma3AnswersAlikeOverASwarm() throws Exception {
+        String file = PublishedModels.gemma(directory).toString();
+        String prompt = "--prompt=The capital of France is";
+        JsonNode alone = run("generate", "--model", file, prompt, "--tokens=64", "--json");
+        assertTrue(alone.path("text").asString().contains("Paris"), alone::toString);
+        assertAlike(alone, run("demo", "--model", file, prompt, "--tokens=64", "--shards=3", "--kill", "--json"));
+    }
+
+    private static void assertAlike(JsonNode alone, JsonNode swarm) {
+        assertTrue(swarm.has("killed"), swarm::toString);
+        assertEquals(alone.path("prompt_tokens"), swarm.path("prompt_tokens"));
+        assertEquals(alone.path("tokens"), swarm.path("tokens"));
+    }
+
+    private JsonNode askSmol(String question) {
+        return run(
+                "generate", "--model", PublishedModels.SMOL, "--chat", "--prompt", question, "--tokens=96", "--json");
+    }
+
+    private JsonNode run(String... arguments) {
+        Program.Running run = program.startPlainly(arguments[0], arguments);
+        assertEquals(0, run.awaitExit(), run::said);
+        return run.json();
+    }
+}

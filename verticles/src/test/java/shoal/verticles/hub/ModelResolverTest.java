@@ -1,0 +1,347 @@
+package shoal.verticles.hub;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+
+class ModelResolverTest {
+    private static final String NAME = "hf.co/" + LocalHub.REPOSITORY;
+
+    @TempDir
+    private Path directory;
+
+    private final LocalHub hub = new LocalHub();
+    private final Map<String, String> environment = new HashMap<>();
+    private final List<String> notes = new CopyOnWriteArrayList<>();
+    private final List<Duration> pauses = new CopyOnWriteArrayList<>();
+    private final SplittableRandom random = new SplittableRandom(7);
+
+    @BeforeEach
+    void pointAtTheLocalHub() {
+        environment.put("HF_ENDPOINT", hub.endpoint() + "/");
+        environment.put("HF_HOME", directory.resolve("home").toString());
+        environment.put(
+                "HF_HUB_ETAG_TIMEOUT",
+                "1500000000"); // Mirrors advise such values, which overflow an int of milliseconds.
+    }
+
+    @AfterEach
+    void closeHub() {
+        hub.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, (1 << 20) - 1, 1 << 20, (2 << 20) + 1})
+    void downloadsIntoTheHubClientsLayoutAndThenNeedsNoNetwork(int size) throws IOException {
+        byte[] bytes = publish("a b+c.gguf", size);
+        Path file = resolve(NAME);
+        assertArrayEquals(bytes, Files.readAllBytes(file));
+        assertEquals(cached("snapshots/" + hub.commit() + "/a b+c.gguf"), file);
+        assertEquals(Path.of("../../blobs", Hash256.sha256(bytes).toHex()), Files.readSymbolicLink(file));
+        assertEquals(hub.commit(), Files.readString(cached("refs/main")));
+        hub.requests.clear();
+        assertEquals(file, resolve(LocalHub.REPOSITORY));
+        assertEquals(file, resolve(NAME + "@" + hub.commit()));
+        assertEquals(List.of(), hub.requests);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {":q8_0", "/tree/refs%2Fpr%2F1/q8", "/blob/main/q8/m-Q8_0-00002-of-00002.gguf"})
+    void bringsAWholeSetFromALaterPageOfARenamedRepository(String suffix) throws IOException {
+        List.of("m-Q2_K.gguf", "m-Q4_K_M.gguf", "mmproj-Q8_0.gguf", "README.md").forEach(name -> publish(name, 10));
+        byte[] first = publish("q8/m-Q8_0-00001-of-00002.gguf", 100);
+        byte[] second = publish("q8/m-Q8_0-00002-of-00002.gguf", 100);
+        Path file = resolve("hf.co/" + LocalHub.FORMER_NAME + suffix);
+        assertArrayEquals(first, Files.readAllBytes(file));
+        assertArrayEquals(second, Files.readAllBytes(file.resolveSibling("m-Q8_0-00002-of-00002.gguf")));
+        assertEquals(2, hub.downloads().size());
+    }
+
+    @Test
+    void saysWhatIsNotThere() {
+        publish("m-Q4_K_M.gguf", 10);
+        publish("m-Q8_0-00001-of-00002.gguf", 10);
+        assertRefused("owner/typo", "no path here and no repository", "HF_TOKEN");
+        assertRefused(NAME + "@v9", "no branch, tag or commit 'v9'");
+        assertRefused(NAME + ":Q5_0", "no quantisation 'Q5_0'", "Q4_K_M, Q8_0.");
+        assertRefused(NAME + "/blob/main/x.gguf", "no file or folder 'x.gguf'", "Q4_K_M");
+        assertRefused(NAME + ":Q8_0", "lacks m-Q8_0-00002-of-00002.gguf");
+        assertEquals(List.of(), hub.downloads());
+    }
+
+    @Test
+    void sendsTheTokenToTheHubAlone() throws IOException {
+        publish("m.gguf", 10);
+        hub.gated = true;
+        hub.editEntry = entry -> entry.withObjectProperty("lfs").put("oid", "*".repeat(64));
+        assertRefused(NAME, "is gated");
+        hub.editEntry = _ -> {};
+        assertRefused(NAME, "is gated", "HF_TOKEN");
+        environment.put("HF_TOKEN", "hf_expired");
+        assertRefused(NAME, "does not accept the access token");
+        environment.put("HF_TOKEN", LocalHub.TOKEN);
+        resolve(NAME);
+        assertEquals(List.of(new LocalHub.Request("/lfs/m.gguf", "", "")), hub.downloads());
+    }
+
+    @Test
+    void waitsAsLongAsTheHubAsksButNotForAnHour() throws IOException {
+        publish("m.gguf", 10);
+        hub.fault = exchange -> LocalHub.status(exchange, 429, "Retry-After", "3600");
+        assertRefused(NAME, "too many requests", "3600 s", "Try again later");
+        hub.fault = exchange -> pauses.isEmpty()
+                ? LocalHub.status(exchange, 429, "RateLimit", "\"api\";r=0;t=55")
+                : pauses.size() == 1
+                        && LocalHub.isDownload(exchange)
+                        && LocalHub.status(exchange, 429, "Retry-After", "7");
+        resolve(NAME);
+        assertEquals(List.of(Duration.ofSeconds(56), Duration.ofSeconds(7)), pauses);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void goesOnAfterABrokenConnection(boolean serverGivesRanges) throws IOException {
+        byte[] bytes = publish("m.gguf", 2_000_000);
+        hub.fault = exchange -> LocalHub.isDownload(exchange)
+                && (pauses.isEmpty()
+                        ? LocalHub.beginning(exchange, bytes, 1_234_567)
+                        : !serverGivesRanges && LocalHub.content(exchange, bytes, ""));
+        assertArrayEquals(bytes, Files.readAllBytes(resolve(NAME)));
+        assertEquals(
+                List.of("", "bytes=1234567-"),
+                hub.downloads().stream().map(LocalHub.Request::range).toList());
+    }
+
+    @Test
+    void takesNoHalfFileAndReplacesADamagedOne() throws IOException {
+        byte[] bytes = publish("m.gguf", 1000);
+        hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.beginning(exchange, new byte[1000], 400);
+        assertRefused(NAME, "the download will resume");
+        hub.fault = _ -> false;
+        hub.requests.clear();
+        assertArrayEquals(bytes, Files.readAllBytes(resolve(NAME)));
+        assertEquals(
+                List.of("bytes=400-", ""),
+                hub.downloads().stream().map(LocalHub.Request::range).toList());
+    }
+
+    @Test
+    void keepsNothingThatDiffersFromTheList() {
+        publish("m.gguf", 1000);
+        hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.content(exchange, new byte[1000], "");
+        assertRefused(NAME, "m.gguf arrived with the hash");
+        hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.content(exchange, new byte[134], "");
+        assertRefused(NAME, "with 1,000 bytes, but the server offers 134");
+        assertArrayEquals(new String[0], cached("blobs").toFile().list());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "path, ../m.gguf, leaves the",
+        "path, /m.gguf, leaves the",
+        "path, a\\..\\..\\m.gguf, leaves the",
+        "oid, ../m, valid size and hash",
+        "size, -5, valid size and hash",
+        "size, 17000000000000, 'needs 17,000.00 GB'"
+    })
+    void refusesByTheListAlone(String field, String value, String cause) {
+        publish("m.gguf", 10);
+        hub.editEntry = entry -> entry.put(field, value);
+        assertRefused(NAME, cause);
+        assertEquals(List.of(), hub.downloads());
+    }
+
+    @Test
+    void refusesAServerThatIsNoHubOrNeverEnds() {
+        hub.fault = exchange -> LocalHub.content(exchange, "<html>Log in".getBytes(StandardCharsets.UTF_8), "");
+        assertRefused(NAME, "does not answer as the hub's API does");
+        hub.fault = exchange -> LocalHub.status(exchange, 302, "Location", "/again");
+        assertRefused(NAME, "redirects more than");
+        hub.fault = exchange -> {
+            exchange.getResponseHeaders().set("Link", "<" + exchange.getRequestURI() + ">; rel=\"next\"");
+            return false;
+        };
+        assertRefused(NAME, "does not end");
+    }
+
+    @Test
+    void offlineItUsesTheCacheAndSaysWhatThatHas() throws IOException {
+        publish("m-Q4_K_M.gguf", 10);
+        publish("m-Q8_0.gguf", 10);
+        Path file = resolve(NAME + ":Q8_0");
+        hub.requests.clear();
+        environment.put("HF_HUB_OFFLINE", "true");
+        assertRefused(NAME + ":Q4_K_M", "HF_HUB_OFFLINE", "The cache has Q8_0");
+        assertEquals(List.of(), hub.requests);
+        environment.remove("HF_HUB_OFFLINE");
+        hub.close();
+        assertRefused(NAME + ":Q4_K_M", "nobody answers there", "The cache has Q8_0");
+        environment.put("SHOAL_HUB_REFRESH", "1");
+        assertEquals(file, resolve(NAME + ":Q8_0"));
+        Files.delete(cached("trees/" + hub.commit() + ".json")); // Older clients write none.
+        assertEquals(file, resolve(NAME + ":Q8_0"));
+    }
+
+    @Test
+    void movesToANewCommitOnlyWhenAskedAndOnlyIfItArrives() throws IOException {
+        byte[] old = publish("m.gguf", 10);
+        resolve(NAME);
+        byte[] updated = publish("m.gguf", 10);
+        environment.put("SHOAL_HUB_REFRESH", "1");
+        hub.gated = true;
+        assertRefused(NAME, "is gated");
+        hub.gated = false;
+        environment.remove("SHOAL_HUB_REFRESH");
+        assertArrayEquals(old, Files.readAllBytes(resolve(NAME)));
+        environment.put("SHOAL_HUB_REFRESH", "1");
+        assertArrayEquals(updated, Files.readAllBytes(resolve(NAME)));
+        publish("README.md", 10);
+        assertEquals(cached("snapshots/" + hub.commit() + "/m.gguf"), resolve(NAME));
+        assertEquals(2, hub.downloads().size(), "an unchanged file does not travel again");
+    }
+
+    @Test
+    void convertsOnceAndFetchesOnlyWhatItReads() throws IOException {
+        hub.files.putAll(SmallCheckpoint.files(1));
+        List.of("pytorch_model.bin", "modeling.py", "consolidated.safetensors").forEach(name -> publish(name, 10));
+        Path original = resolve(NAME);
+        Path quantised = resolve(NAME + ":q8_0");
+        assertTrue(Files.size(quantised) < Files.size(original));
+        assertEquals(
+                SmallCheckpoint.files(1).keySet(),
+                Set.of(cached("snapshots/" + hub.commit()).toFile().list()));
+        assertEquals(-1, Files.mismatch(quantised, resolve(folder(SmallCheckpoint.files(1)) + ":Q8_0")));
+        assertRefused(NAME + ":Q9", "no quantisation 'Q9'", "Q4_K_M");
+        hub.requests.clear();
+        notes.clear();
+        assertEquals(original, resolve(NAME + "/blob/main/config.json"));
+        assertEquals(List.of(), hub.requests);
+        assertEquals(List.of(), notes);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            config.json    | (?i)llama    | zebra                                                         | zebra
+            config.json    | "vocab_size" | "quantization_config": {"quant_method": "awq"}, "vocab_size"  | awq
+            config.json    | "vocab_size" | "quantization_config": {"quant_method": "gptq"}, "vocab_size" | gptq
+            tokenizer.json | BPE          | Unigram                                                       | Unigram
+            model.safetensors.index.json | model-00001 | ../model-00001                                   | inside the model
+            """)
+    void refusesWhatCannotBeConvertedBeforeItsWeightsTravel(String file, String from, String to, String cause) {
+        hub.files.putAll(SmallCheckpoint.files(1));
+        hub.files.computeIfPresent(
+                file,
+                (_, bytes) -> new String(bytes, StandardCharsets.UTF_8)
+                        .replaceAll(from, to)
+                        .getBytes(StandardCharsets.UTF_8));
+        assertRefused(NAME, LocalHub.REPOSITORY, cause);
+        assertEquals(List.of(), hub.downloads());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"adapter_model.safetensors, LoRA", "pytorch_model.bin, pickles"})
+    void refusesAdaptersAndPicklesByTheirNames(String file, String cause) {
+        publish("config.json", 10);
+        publish(file, 10);
+        assertRefused(NAME, cause);
+        assertEquals(List.of(), notes);
+    }
+
+    @Test
+    void convertsAFolderAgainWhenItChangesAndDropsTheOldFile() throws IOException {
+        Path folder = folder(SmallCheckpoint.files(1));
+        Path weights =
+                Files.setLastModifiedTime(folder.resolve("model-00002-of-00002.safetensors"), FileTime.fromMillis(0));
+        Path first = resolve(folder.toString());
+        byte[] before = Files.readAllBytes(first);
+        assertEquals(first, resolve(weights.toString()));
+        assertEquals(1, notes.size());
+        folder(SmallCheckpoint.files(2));
+        assertFalse(Arrays.equals(before, Files.readAllBytes(resolve(folder.toString()))));
+        assertFalse(Files.exists(first));
+        Files.write(weights, Arrays.copyOf(Files.readAllBytes(weights), 5000));
+        assertRefused(folder.toString(), "model-00002-of-00002.safetensors");
+    }
+
+    @Test
+    void choosesInAFolderOfGgufFilesAndKnowsAnLfsPointer() throws IOException {
+        byte[] pointer =
+                "version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 9\n".getBytes(StandardCharsets.UTF_8);
+        Path folder = folder(Map.of("m-Q4_K_M.gguf", pointer, "m-Q8_0.gguf", new byte[9]));
+        assertEquals(folder.resolve("m-Q8_0.gguf"), resolve(folder + ":Q8_0"));
+        assertRefused(folder.toString(), "m-Q4_K_M.gguf is a Git LFS pointer", "git lfs pull");
+        assertRefused(folder + "/m-Q4_K_M.gguf", "Git LFS pointer");
+        assertRefused(folder + "/m-Q8_0.gguf:Q4_0", "shoal quantize");
+        assertRefused("models/typo.gguf", "does not exist");
+        assertEquals(List.of(), hub.requests);
+    }
+
+    private byte[] publish(String path, int size) {
+        var bytes = new byte[size];
+        random.nextBytes(bytes);
+        hub.files.put(path, bytes);
+        return bytes;
+    }
+
+    private Path folder(Map<String, byte[]> files) throws IOException {
+        Path folder = Files.createDirectories(directory.resolve("my model"));
+        for (var file : files.entrySet()) {
+            Files.write(folder.resolve(file.getKey()), file.getValue());
+        }
+        return folder;
+    }
+
+    private Path cached(String path) {
+        return directory.resolve("home/hub/models--owner--model").resolve(path);
+    }
+
+    private Path resolve(String name) throws IOException {
+        var listener = new ResolveListener() {
+            @Override
+            public void note(String line) {
+                notes.add(line);
+            }
+
+            @Override
+            public void progress(String file, long done, long total) {
+                assertTrue(done <= total);
+            }
+        };
+        return new ModelResolver(environment, listener, pauses::add).resolve(name);
+    }
+
+    private void assertRefused(String name, String... parts) {
+        Exception refusal = assertThrows(Exception.class, () -> resolve(name));
+        assertTrue(refusal instanceof IOException || refusal instanceof MalformedException, refusal::toString);
+        String message = String.valueOf(refusal.getMessage());
+        for (String part : parts) {
+            assertTrue(message.toLowerCase(Locale.ROOT).contains(part.toLowerCase(Locale.ROOT)), message);
+        }
+    }
+}
