@@ -197,13 +197,16 @@ final class Rivals {
         }
     }
 
+    /** The file that {@link #nginx} leaves its certificate in, within the folder of its run. */
+    static final String CERTIFICATE = "certificate.pem";
+
     private static final Pattern NGINX_SENT = Pattern.compile("^(\\d+)$");
     private static final Pattern RSYNC_SENT = Pattern.compile("sent (\\d+) bytes");
 
     /** nginx with TLS; also for {@link Aria2}. */
-    static List<String> nginx(Path file, Path work, int port) throws IOException, InterruptedException {
+    static List<String> nginx(Path root, Path work, int port) throws IOException, InterruptedException {
         Path key = work.resolve("key.pem");
-        Path certificate = work.resolve("certificate.pem");
+        Path certificate = work.resolve(CERTIFICATE);
         if (!runs(
                 "openssl",
                 "req",
@@ -217,6 +220,8 @@ final class Rivals {
                 "1",
                 "-subj",
                 "/CN=localhost",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
                 "-keyout",
                 key.toString(),
                 "-out",
@@ -230,19 +235,19 @@ final class Rivals {
                         http { log_format sent '$body_bytes_sent'; access_log %1$s/sent.log sent; sendfile on; client_body_temp_path %1$s; proxy_temp_path %1$s; fastcgi_temp_path %1$s;
                           uwsgi_temp_path %1$s; scgi_temp_path %1$s;
                           server { listen 127.0.0.1:%2$d ssl; ssl_certificate %3$s; ssl_certificate_key %4$s; root %5$s; } }
-                        """, work, port, certificate, key, file.getParent()));
+                        """, work, port, certificate, key, root));
         return List.of("nginx", "-p", work.toString(), "-c", settings.toString());
     }
 
-    private static String url(Path file, int port) {
+    static String url(Path file, int port) {
         return "https://127.0.0.1:" + port + "/" + file.getFileName();
     }
 
     /** Whose other side is nginx over TLS. */
-    private interface FromNginx extends Rival {
+    interface FromNginx extends Rival {
         @Override
         default List<String> server(Path file, Path work, int port) throws IOException, InterruptedException {
-            return nginx(file, work, port);
+            return nginx(Objects.requireNonNull(file.getParent()), work, port);
         }
 
         @Override

@@ -119,10 +119,14 @@ public final class TransferCommand extends BenchCommand {
                     found.add(rival);
                 }
             }
+            if (found.contains(new Rivals.Curl())) {
+                found.addAll(HttpsSides.all(jar.resolveSibling("shoal")));
+            }
             var taken = new TakenMemory(work.resolve("taken"));
             for (int size : sizes) {
                 Path file = Files.createDirectories(work.resolve("served")).resolve("file-" + size + ".bin");
                 make(file, (long) size << 20, 20_261);
+                HttpsSides.markAsGguf(file);
                 for (int count : leechers) {
                     race(report, found, taken, file, work, size, count);
                 }
@@ -143,6 +147,9 @@ public final class TransferCommand extends BenchCommand {
         var best = new LinkedHashMap<Rival, Outcome>();
         for (int round = 0; round < rounds; round++) {
             for (Rival rival : rivals) {
+                if (count > 1 && rival instanceof HttpsSides.Side) {
+                    continue; // Downloads from a web server share nothing with each other.
+                }
                 progress(size + " MiB to " + count + ", round " + (round + 1) + ": " + rival.name());
                 taken.takeBeside(file);
                 try {
@@ -150,7 +157,7 @@ public final class TransferCommand extends BenchCommand {
                     best.merge(rival, outcome, (a, b) -> a.seconds <= b.seconds ? a : b);
                 } catch (IOException | IllegalStateException failure) {
                     String line = rival.name() + " failed: " + failure.getMessage();
-                    if (rival instanceof Rivals.Shoal) {
+                    if (rival instanceof Rivals.Shoal || rival instanceof HttpsSides.Side) {
                         report.fail(line);
                     } else {
                         report.note(line);
@@ -192,6 +199,15 @@ public final class TransferCommand extends BenchCommand {
             double ratio = outcome.seconds / ours.seconds;
             switch (rival) {
                 case Rivals.Shoal _ -> {}
+                case HttpsSides.Side _ -> {
+                    Outcome curl = best.get(new Rivals.Curl());
+                    if (curl != null) {
+                        report.ratio(
+                                size + " MiB by HTTPS: " + rival.name() + " over curl, then sha256sum",
+                                curl.seconds / outcome.seconds,
+                                1.0);
+                    }
+                }
                 case Rivals.Libtorrent libtorrent -> report.ratio(what, ratio, libtorrent.encrypted() ? 1.5 : 1.0);
                 case Rivals.Curl _ -> report.ratio(what, ratio, 1.5);
                 default -> report.ratio(what, ratio);
