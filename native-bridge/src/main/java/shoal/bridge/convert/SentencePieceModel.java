@@ -24,6 +24,9 @@ final class SentencePieceModel {
     private static final int TRAINER_MODEL_TYPE = 3 << 3;
     private static final int TRAINER_SPACE_AS_SUFFIX = 24 << 3;
     private static final int TRAINER_BYTE_FALLBACK = 35 << 3;
+    private static final int TRAINER_UNK_ID = 40 << 3;
+    private static final int TRAINER_BOS_ID = 41 << 3;
+    private static final int TRAINER_EOS_ID = 42 << 3;
     private static final int NORMALIZER = 3 << 3 | 2;
     private static final int NORMALIZER_CHARACTER_MAP = 2 << 3 | 2;
     private static final int NORMALIZER_DUMMY_PREFIX = 3 << 3;
@@ -34,6 +37,7 @@ final class SentencePieceModel {
     private record Piece(String text, float score, int type) {}
 
     private final List<Piece> pieces = new ArrayList<>();
+    private final Map<String, Integer> specialIds = new HashMap<>();
     private final boolean dummyPrefix;
 
     SentencePieceModel(byte[] bytes) {
@@ -67,6 +71,15 @@ final class SentencePieceModel {
                             + CheckpointFiles.USE_GGUF);
         }
         dummyPrefix = number(normalizer, NORMALIZER_DUMMY_PREFIX, 1) != 0;
+        specialIds.put("unk", (int) number(trainer, TRAINER_UNK_ID, 0));
+        specialIds.put("bos", (int) number(trainer, TRAINER_BOS_ID, 1));
+        specialIds.put("eos", (int) number(trainer, TRAINER_EOS_ID, 2));
+        specialIds.values().removeIf(id -> id < 0 || id >= pieces.size());
+    }
+
+    /** The ids that the model itself gives the roles "unk", "bos" and "eos". */
+    Map<String, Integer> specialIds() {
+        return specialIds;
     }
 
     /** @param settings tokenizer_config.json, whose "legacy": false drops the space behind special tokens */

@@ -2,8 +2,10 @@ package shoal.bridge.convert;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.SequencedMap;
 import java.util.stream.IntStream;
 import shoal.bridge.model.text.TokenizerRules;
@@ -19,6 +21,7 @@ final class TokenizerMetadata {
     private final JsonValue settings;
     private final JsonValue specialTokens;
     private final TokenTable tokens;
+    private final Map<String, Integer> fallbackIds = new HashMap<>();
     private final SequencedMap<String, MetadataValue> keys = new LinkedHashMap<>();
 
     /** The ids that the tokenizer puts before and after a text, or NONE. */
@@ -67,6 +70,7 @@ final class TokenizerMetadata {
         model.convert(tokens, keys);
         addConfiguredTokens();
         model.addSymbols(tokens);
+        fallbackIds.putAll(model.specialIds());
         finish(model.pipeline(settings), configuredFraming(true));
     }
 
@@ -156,7 +160,7 @@ final class TokenizerMetadata {
         }
     }
 
-    /** The token that the tokenizer's files name for a role such as "bos"; else the id in config.json. */
+    /** The token that the tokenizer's files name for a role such as "bos"; else the id in config.json, else in tokenizer.model. */
     private int specialId(String role) {
         for (JsonValue file : List.of(settings, specialTokens)) {
             JsonValue token = file.get(role + "_token");
@@ -168,7 +172,7 @@ final class TokenizerMetadata {
                 return id;
             }
         }
-        return ids(config.setting(role + "_token_id")).findFirst().orElse(NONE);
+        return ids(config.setting(role + "_token_id")).findFirst().orElse(fallbackIds.getOrDefault(role, NONE));
     }
 
     /** Reads one id or a list of them. Configs write an id outside the vocabulary, such as -1, for "none". */

@@ -37,11 +37,15 @@ final class BpeTokenizer implements Tokenizer {
 
     private final int[] pieceOfByte = new int[256];
     private final MergeTable merges;
+    /** SmolLM2 has no token for some bytes. tokenizer.json merges across them; llama.cpp drops them after merging. */
+    private final boolean dropsUnknownBytesFirst;
 
     BpeTokenizer(Vocabulary vocabulary, PreTokenizer words, String[] mergeLines) {
         this.vocabulary = vocabulary;
         this.words = words;
         Arrays.setAll(pieceOfByte, value -> piece(String.valueOf(CHARACTER_OF_BYTE[value])));
+        dropsUnknownBytesFirst =
+                vocabulary.hasRules() && Arrays.stream(pieceOfByte).anyMatch(piece -> piece >= vocabulary.size());
         merges = new MergeTable(mergeLines.length);
         for (int rank = 0; rank < mergeLines.length; rank++) {
             String line = mergeLines[rank];
@@ -83,14 +87,15 @@ final class BpeTokenizer implements Tokenizer {
         return ids.toArray();
     }
 
-    private void encodeWord(byte[] bytes, Ids ids) {
+    private void encodeWord(byte[] word, Ids ids) {
         if (words.wholeWords()) {
-            Integer whole = vocabulary.id(characters(bytes));
+            Integer whole = vocabulary.id(characters(word));
             if (whole != null) {
                 ids.add(whole);
                 return;
             }
         }
+        byte[] bytes = dropsUnknownBytesFirst ? knownBytes(word) : word;
         int count = bytes.length;
         int[] pieces = new int[count];
         int[] previous = new int[count];
@@ -136,6 +141,17 @@ final class BpeTokenizer implements Tokenizer {
                 }
             }
         }
+    }
+
+    private byte[] knownBytes(byte[] word) {
+        byte[] known = new byte[word.length];
+        int count = 0;
+        for (byte value : word) {
+            if (pieceOfByte[value & 0xff] < vocabulary.size()) {
+                known[count++] = value;
+            }
+        }
+        return Arrays.copyOf(known, count);
     }
 
     private void offer(PriorityQueue<Long> pairs, int[] pieces, int left, int right) {

@@ -238,6 +238,11 @@ final class Vocabulary {
         return result;
     }
 
+    /** Whether the file records the {@link TokenizerRules} of its publisher. */
+    boolean hasRules() {
+        return segmenter != null;
+    }
+
     int size() {
         return texts.length;
     }
