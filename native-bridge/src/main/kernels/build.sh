@@ -26,8 +26,9 @@ for old in "$out"/*.ptx; do
 done
 [ -z "$todo" ] && exit 0
 echo "kernels: compiling$(echo "$todo" | wc -w | tr -d '\n') sources with nvcc"
+# Warning 177 (unused function) would bury the errors: each source uses only a part of portable.h.
 printf '%s\n' $todo | xargs -n 1 -P 2 sh -c '
-  nvcc --ptx -arch=compute_80 --fmad=false -o "$1/$$.part" "${2%:*}" && mv "$1/$$.part" "$1/${2##*:}.ptx"' compile "$out" || {
+  nvcc --ptx -arch=compute_80 --fmad=false --diag-suppress 177 -o "$1/$$.part" "${2%:*}" && mv "$1/$$.part" "$1/${2##*:}.ptx"' compile "$out" || {
   echo "kernels: nvcc here does not compile them; without their PTX, CUDA needs NVRTC at run time" >&2
   rm -f "$out"/*.part
   exit 1
