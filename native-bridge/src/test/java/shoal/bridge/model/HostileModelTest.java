@@ -157,7 +157,7 @@ class HostileModelTest {
             given[7] = Float.NaN;
             String said = assertThrows(MalformedException.class, () -> stage.run(batch, out))
                     .getMessage();
-            assertTrue(said.startsWith("what layers 1-2 were given"), said);
+            assertTrue(said.startsWith("the input of layers 1-2 is not finite"), said);
         }
     }
 

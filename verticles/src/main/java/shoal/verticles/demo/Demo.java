@@ -208,7 +208,8 @@ public final class Demo {
                     summary.report(options.keep() ? coordinatorReady.path("api").asString() : null)));
         }
         if (options.kill() && victim == null) {
-            screen.line("shoal: the answer was over before a stage was killed; choose a --prompt with a longer answer");
+            screen.line(
+                    "shoal: the answer was over before a stage was killed; ask for more --tokens or another --prompt");
             return 1;
         }
         if (!identical) {
