@@ -42,10 +42,12 @@ final class HubLookup {
         }
         HubClient client;
         String commit;
+        List<HubFile> files;
         try {
             client = new HubClient(settings, address, listener, sleeper);
             commit = client.commit();
-        } catch (HubUnavailableException unavailable) {
+            files = cachedList != null && commit.equals(cachedCommit) ? cachedList : client.files(commit);
+        } catch (IOException unavailable) {
             if (refusal != null) {
                 throw refusal;
             }
@@ -54,12 +56,12 @@ final class HubLookup {
         if (refusal != null && commit.equals(cachedCommit)) {
             throw refusal;
         }
-        return withHub(client, commit, use);
+        return withHub(client, commit, files, use);
     }
 
-    private <T> T withHub(HubClient client, String commit, ModelSource.Use<T> use) throws IOException {
+    private <T> T withHub(HubClient client, String commit, List<HubFile> files, ModelSource.Use<T> use)
+            throws IOException {
         boolean isUpdate = cachedCommit != null && !cachedCommit.equals(commit);
-        List<HubFile> files = cachedList == null || isUpdate ? client.files(commit) : cachedList;
         if (!isUpdate) {
             cache.remember(address.revision(), commit, files);
         }
@@ -75,7 +77,8 @@ final class HubLookup {
         return use.of(new HubSnapshot(address, cache, commit, files, client, listener), address.path(), address.tag());
     }
 
-    private <T> T withoutHub(ModelSource.Use<T> use, HubUnavailableException unavailable) throws IOException {
+    /** A cached model stays usable when the hub is away, and when its repository is gone or gated by now. */
+    private <T> T withoutHub(ModelSource.Use<T> use, IOException unavailable) throws IOException {
         if (cachedCommit == null || !Files.isDirectory(cache.snapshot(cachedCommit))) {
             throw unavailable;
         }
@@ -91,12 +94,14 @@ final class HubLookup {
         } else if (settings.refresh()) {
             try {
                 T result = at(cachedCommit, cachedList, null, use);
-                listener.note("the hub does not answer; using the cached copy of " + address.repository());
+                listener.note(unavailable.getMessage() + " The cached copy is used.");
                 return result;
             } catch (NoSuchFileException notCached) {
                 // The hub's failure is the cause to report.
             }
         }
-        throw new HubUnavailableException(unavailable.getMessage() + hint);
+        throw unavailable instanceof HubUnavailableException
+                ? new HubUnavailableException(unavailable.getMessage() + hint)
+                : unavailable;
     }
 }

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** A folder on this machine, with the files in it and in its direct subfolders. Nothing is ever written to it. */
 record LocalFolder(
@@ -16,9 +18,13 @@ record LocalFolder(
     private static final int MAX_ENTRIES = 100_000;
     private static final int SNAPSHOT_DEPTH = 8;
 
+    /** The folder that {@code hf download} prints. Its model is named after the repository, not the commit. */
+    private static final Pattern SNAPSHOT = Pattern.compile("/models--[^/]+--([^/]+)/snapshots/[^/]+$");
+
     static LocalFolder of(Path folder) throws IOException {
         Path real = folder.toRealPath();
-        String name = Objects.toString(real.getFileName(), "model");
+        Matcher snapshot = SNAPSHOT.matcher(real.toString().replace('\\', '/'));
+        String name = snapshot.find() ? snapshot.group(1) : Objects.toString(real.getFileName(), "model");
         return new LocalFolder(
                 folder,
                 folder.toString(),

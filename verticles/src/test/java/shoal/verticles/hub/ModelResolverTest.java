@@ -209,6 +209,15 @@ class ModelResolverTest {
     }
 
     @Test
+    void usesAnOlderClientsCacheOfARepositoryThatIsGone() throws IOException {
+        Path file = Files.createFile(
+                Files.createDirectories(cached("snapshots/" + hub.commit())).resolve("m.gguf"));
+        Files.writeString(Files.createDirectories(cached("refs")).resolve("main"), hub.commit());
+        hub.fault = exchange -> LocalHub.status(exchange, 401, "X-Error-Code", "RepoNotFound");
+        assertEquals(file, resolve(NAME));
+    }
+
+    @Test
     void movesToANewCommitOnlyWhenAskedAndOnlyIfItArrives() throws IOException {
         byte[] old = publish("m.gguf", 10);
         resolve(NAME);
@@ -237,6 +246,9 @@ class ModelResolverTest {
                 SmallCheckpoint.files(1).keySet(),
                 Set.of(cached("snapshots/" + hub.commit()).toFile().list()));
         assertEquals(-1, Files.mismatch(quantised, resolve(folder(SmallCheckpoint.files(1)) + ":Q8_0")));
+        assertEquals(
+                quantised.getFileName(),
+                resolve(cached("snapshots/" + hub.commit()) + ":Q8_0").getFileName());
         assertRefused(NAME + ":Q9", "no quantisation 'Q9'", "Q4_K_M");
         hub.requests.clear();
         notes.clear();
