@@ -18,8 +18,12 @@ public final class Models {
 
     /** As {@link ModelResolver#resolve}. */
     public static Path resolve(String name) throws IOException {
+        return resolve(name, System.getenv());
+    }
+
+    static Path resolve(String name, Map<String, String> environment) throws IOException {
         try (var display = new Display()) {
-            return new ModelResolver(System.getenv(), display).resolve(name);
+            return new ModelResolver(environment, display).resolve(name);
         }
     }
 

@@ -37,6 +37,8 @@ public final class Relaunch {
             "com.sun.crypto.provider.GHASH::update",
             "com.sun.crypto.provider.CounterMode::crypt",
             "com.sun.crypto.provider.GaloisCounterMode::implGCMCrypt",
+            "com.sun.crypto.provider.AESCrypt::encryptBlock",
+            "sun.security.provider.SHA2::implCompress",
             "sun.security.provider.DigestBase::implCompressMultiBlock");
 
     /**

@@ -54,6 +54,10 @@ public final class WebResponse implements AutoCloseable {
 
     @Override
     public void close() {
-        connection.disconnect();
+        try {
+            body().close(); // The JDK keeps the connection for the next request, unless much is unread.
+        } catch (IOException noBody) {
+            connection.disconnect();
+        }
     }
 }
