@@ -5,11 +5,12 @@
 int64_t shoal_scratch_bytes(int32_t columns) { return 2 * (int64_t)(columns / BLOCK) * (512 + 64 * 6); }
 
 int64_t shoal_packed_bytes(int32_t width, int32_t tokens) {
-    return (int64_t)(tokens < PANEL_TOKENS ? token_bytes(width) * tokens
-                                           : cell_count(width / BLOCK, tokens) * (sizeof(struct cell) + sizeof(struct halves)));
+    size_t as_rows = tokens < ALWAYS_PANELS ? token_bytes(width) * tokens : 0;
+    size_t as_tiles = cell_count(width / BLOCK, tokens) * (sizeof(struct cell) + sizeof(struct split_cell));
+    return (int64_t)(as_rows > as_tiles ? as_rows : as_tiles);
 }
 
-/* A tile of queries, one number for each query, and their scores. */
+/* For each query a head, one number, and its scores. */
 int64_t shoal_attend_bytes(int32_t size, int32_t queries, int32_t positions) {
-    return (int64_t)sizeof(float) * (8LL * size + queries + (int64_t)queries * (positions + 2 * 16));
+    return (int64_t)sizeof(float) * queries * (size + 1LL + positions + 2 * 16);
 }

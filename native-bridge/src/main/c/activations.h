@@ -7,7 +7,7 @@
  * halves, then their second halves.
  *
  * Many tokens are multiplied with panels of rows. They lie in tiles of at most TILE tokens (tile_at): per tile, blocks in the order of
- * walk_starts; per block and token one struct cell. After all cells follows a struct halves for each of them.
+ * walk_starts; per block and token one struct cell. After all cells follows a struct halves or split_cell for each of them.
  */
 #ifndef ACTIVATIONS_H
 #define ACTIVATIONS_H
@@ -18,7 +18,10 @@
 #define BLOCK 32
 #define LANES 16
 #define GROUP_COLUMNS (BLOCK * LANES)
-#define PANEL_TOKENS 5
+
+/* From so many tokens on every level takes panels. Those with tiles of four tokens do so one sooner. */
+#define ALWAYS_PANELS 5
+#define PANEL_TOKENS (TILE == 4 ? 4 : ALWAYS_PANELS)
 
 /* One token's block: its levels, and what every kernel needs of them. */
 struct cell {
@@ -33,6 +36,17 @@ struct cell {
 struct halves {
     int32_t starts[2];  /* as a cell's, for each half */
     float sums[2];      /* of each half's levels */
+};
+
+/*
+ * What signed weights read instead of a cell where one factor of a product of bytes must be unsigned (SPLIT_SIGNS). A level x below 0
+ * gives -x * ~w = x * w + x, so sums start from the magnitudes of those levels. It lies where the halves would.
+ */
+struct split_cell {
+    int8_t magnitudes[BLOCK];
+    int8_t signs[BLOCK]; /* -1 below 0, else 0 */
+    float scale;
+    int32_t start;
 };
 
 static inline int padded(int columns) { return (columns + GROUP_COLUMNS - 1) / GROUP_COLUMNS * GROUP_COLUMNS; }
@@ -67,6 +81,7 @@ static inline int tile_count(int tokens, int most) { return (tokens + most - 1) 
 struct place {
     struct cell *cells;
     struct halves *halves;
+    struct split_cell *split;
 };
 
 static inline size_t cell_count(int blocks, int tokens) { return (size_t)blocks * ((tokens + 1) / 2 * 2); }
@@ -74,7 +89,9 @@ static inline size_t cell_count(int blocks, int tokens) { return (size_t)blocks 
 /* Where the tile lies that begins with token first of so many. */
 static inline struct place place_of(const void *packed, int blocks, int tokens, int first) {
     struct cell *cells = (struct cell *)packed;
-    return (struct place){cells + (size_t)blocks * first, (struct halves *)(cells + cell_count(blocks, tokens)) + (size_t)blocks * first};
+    void *behind = cells + cell_count(blocks, tokens);
+    size_t at = (size_t)blocks * first;
+    return (struct place){cells + at, (struct halves *)behind + at, (struct split_cell *)behind + at};
 }
 
 /* Tile i of as few as can be, all of even sizes, and these as equal as can be: 6 to 12 if most is 12. */

@@ -8,12 +8,20 @@
 
 #define PAGE 16
 
-/* Queries that pass a page of keys together, and pages that they pass at once; queries and vectors of 16 values. */
+/*
+ * A tile is some queries times some vectors of 16: pages of keys, or columns of values. Its sums fill the registers whatever the number of
+ * queries is, since each sum waits for its previous step.
+ */
 #ifdef __AVX512F__
-enum { SCORE_QUERIES = 8, SCORE_PAGES = 2, VALUE_QUERIES = 4, VALUE_VECTORS = 4 };
+enum { TILE_QUERIES = 8, TILE_SUMS = 16, TILE_VECTORS = 4 };
 #else
-enum { SCORE_QUERIES = 4, SCORE_PAGES = 1, VALUE_QUERIES = 4, VALUE_VECTORS = 1 };
+enum { TILE_QUERIES = 6, TILE_SUMS = 6, TILE_VECTORS = 4 };
 #endif
+
+INLINE int vectors_for(int queries) { return 4 * queries <= TILE_SUMS ? 4 : 2 * queries <= TILE_SUMS ? 2 : 1; }
+
+/* Pages that all queries pass while they are in the first cache. The next ones are prefetched meanwhile: pages lie far apart. */
+#define RUN_PAGES 4
 
 /* As CacheType.java numbers them. */
 enum { CACHE_F32, CACHE_F16, CACHE_Q8_0 };
@@ -34,69 +42,65 @@ INLINE size_t query_offset(const struct attention *a, int query) {
 
 INLINE const uint8_t *page_at(const struct attention *a, int page) { return (const uint8_t *)(uintptr_t)a->pages[page]; }
 
-/* Products of count queries with the keys of some pages: sums in rising order of columns. q: (size, count). */
-INLINE void score_pages(int type, int count, int pages, const uint8_t *const k[], int size, const float *q, float *scores, int span) {
-    f16s sums[SCORE_PAGES][SCORE_QUERIES];
-#pragma GCC unroll 2
+/* The page that is prefetched while this one is read, or the last one. */
+INLINE const uint8_t *page_ahead(const struct attention *a, int page, int span) {
+    return page_at(a, min_of(page + RUN_PAGES, span / PAGE - 1));
+}
+
+/* Bytes of 16 numbers of a cache. */
+INLINE int vector_bytes(int type) { return type == CACHE_F32 ? 64 : type == CACHE_F16 ? 32 : 17; }
+
+/* Products of count queries with the keys of some pages from page on: sums in rising order of columns. q: (size, count). */
+INLINE void score_pages(int type, int count, int pages, const struct attention *a, int page, const float *q, float *scores, int span) {
+    f16s sums[TILE_VECTORS][TILE_QUERIES];
+    const uint8_t *k[TILE_VECTORS], *ahead[TILE_VECTORS];
+#pragma GCC unroll 4
     for (int p = 0; p < pages; p++) {
+        k[p] = page_at(a, page + p) + a->keys;
+        ahead[p] = page_ahead(a, page + p, span) + a->keys;
 #pragma GCC unroll 8
         for (int t = 0; t < count; t++) {
             sums[p][t] = f_zero();
         }
     }
-    int step = type == CACHE_Q8_0 ? 32 : size;
-    for (int block = 0; block < size; block += step) {
-        f16s scales[SCORE_PAGES];
-#pragma GCC unroll 2
+    size_t size = a->size, step = type == CACHE_Q8_0 ? 32 : size;
+    for (size_t block = 0; block < size; block += step) {
+        f16s scales[TILE_VECTORS];
+#pragma GCC unroll 4
         for (int p = 0; p < pages; p++) {
-            scales[p] = type == CACHE_Q8_0 ? f_of_halves16(load32(k[p] + block * (34 / 2))) : f_zero();
+            scales[p] = type == CACHE_Q8_0 ? f_of_halves_at(k[p] + block * 17) : f_zero();
         }
-        for (int c = block; c < block + step; c++) {
-            f16s keys[SCORE_PAGES];
-#pragma GCC unroll 2
+        for (size_t c = block; c < block + step; c++) {
+#pragma GCC unroll 4
             for (int p = 0; p < pages; p++) {
-                keys[p] = type == CACHE_F32   ? f_load(k[p] + 64 * (size_t)c)
-                          : type == CACHE_F16 ? f_of_halves16(load32(k[p] + 32 * (size_t)c))
-                                              : f_mul(scales[p], f_of_signed(load16(k[p] + block * 17 + 32 + 16 * (c - block))));
-            }
+                _mm_prefetch((const char *)ahead[p] + vector_bytes(type) * c, _MM_HINT_T0);
+                f16s keys = type == CACHE_F32   ? f_load(k[p] + 64 * c)
+                            : type == CACHE_F16 ? f_of_halves_at(k[p] + 32 * c)
+                                                : f_mul(scales[p], f_of_signed(load16(k[p] + block * 17 + 32 + 16 * (c - block))));
 #pragma GCC unroll 8
-            for (int t = 0; t < count; t++) {
-                f16s value = f_all(q[c * count + t]);
-#pragma GCC unroll 2
-                for (int p = 0; p < pages; p++) {
-                    sums[p][t] = f_fma(keys[p], value, sums[p][t]);
+                for (int t = 0; t < count; t++) {
+                    sums[p][t] = f_fma(keys, f_all(q[c * count + t]), sums[p][t]);
                 }
             }
         }
     }
-#pragma GCC unroll 2
+#pragma GCC unroll 4
     for (int p = 0; p < pages; p++) {
 #pragma GCC unroll 8
         for (int t = 0; t < count; t++) {
-            f_store(scores + (size_t)t * span + PAGE * p, sums[p][t]);
+            f_store(scores + (size_t)t * span + PAGE * (page + p), sums[p][t]);
         }
     }
 }
 
-/* count queries from query on, over all pages. */
-INLINE void score_tile(int type, int count, const struct attention *a, int query, float *q, float *scores, int span) {
-    for (int t = 0; t < count; t++) {
-        const float *from = a->queries + query_offset(a, query + t);
-        for (int c = 0; c < a->size; c++) {
-            q[c * count + t] = from[c];
-        }
+/* count queries over a run of pages. */
+INLINE void score_run(int type, int count, const struct attention *a, int page, const float *q, float *scores, int span) {
+    int end = min_of(page + RUN_PAGES, span / PAGE), pages = vectors_for(count);
+    for (; pages > 1 && page + pages <= end; page += pages) {
+        score_pages(type, count, pages, a, page, q, scores, span);
     }
-    int page = 0;
-    for (; page + SCORE_PAGES <= span / PAGE; page += SCORE_PAGES) {
-        const uint8_t *keys[SCORE_PAGES];
-        for (int p = 0; p < SCORE_PAGES; p++) {
-            keys[p] = page_at(a, page + p) + a->keys;
-        }
-        score_pages(type, count, SCORE_PAGES, keys, a->size, q, scores + PAGE * page, span);
-    }
-    for (; page < span / PAGE; page++) {
-        const uint8_t *keys = page_at(a, page) + a->keys;
-        score_pages(type, count, 1, &keys, a->size, q, scores + PAGE * page, span);
+    for (; page < end; page++) {
+        score_pages(type, count, 1, a, page, q, scores, span);
     }
 }
 
@@ -138,112 +142,141 @@ INLINE f16s values_at(int type, const uint8_t *v, int slot, int size, int c) {
         return f_mul(f_all(half_at(block)), f_of_signed(load16(block + 2 + c % 32)));
     }
     size_t at = (size_t)slot * size + c;
-    return type == CACHE_F32 ? f_load(v + 4 * at) : f_of_halves16(load32(v + 2 * at));
+    return type == CACHE_F32 ? f_load(v + 4 * at) : f_of_halves_at(v + 2 * at);
 }
 
-/* One position's values, times each query's share of it, added to the queries that see it (all of them if first is NULL). */
-INLINE void add_position(int type, int count, int vectors, const uint8_t *v, int position, int size, int c, const float *share, int span,
-                         const int *first, const int *end, f16s sums[][VALUE_VECTORS]) {
-    f16s values[VALUE_VECTORS];
-#pragma GCC unroll 4
-    for (int i = 0; i < vectors; i++) {
-        values[i] = values_at(type, v, position % PAGE, size, c + 16 * i);
+/*
+ * Adds the values of positions from..to-1, times each query's shares, to some columns of count queries' sums. Positions count from the
+ * first page on. totals: (count, size).
+ */
+INLINE void value_tile(int type, int count, int vectors, const struct attention *a, int c, int from, int to, const float *shares,
+                       int span, float *totals) {
+    int size = a->size;
+    f16s sums[TILE_VECTORS][TILE_QUERIES];
+#pragma GCC unroll 32
+    for (int i = 0; i < vectors * count; i++) {
+        sums[i / count][i % count] = f_load(totals + i % count * size + c + 16 * (i / count));
     }
-#pragma GCC unroll 4
-    for (int t = 0; t < count; t++) {
-        if (first == NULL || (first[t] <= position && position < end[t])) {
-            f16s factor = f_all(share[(size_t)t * span]);
+    for (int page = from / PAGE; page * PAGE < to; page++) {
+        const uint8_t *v = page_at(a, page) + a->values;
+        /* All tiles of a page prefetch another one from front to back between them. */
+        const char *ahead = (const char *)page_ahead(a, page, span) + a->values + (size_t)c * vector_bytes(type);
+        const float *share = shares + page * PAGE;
+        for (int slot = max_of(0, from - page * PAGE), end = min_of(PAGE, to - page * PAGE); slot < end; slot++) {
 #pragma GCC unroll 4
             for (int i = 0; i < vectors; i++) {
-                sums[t][i] = f_fma(factor, values[i], sums[t][i]);
+                if (type == CACHE_F32 || i % 2 == 0) {
+                    _mm_prefetch(ahead + (slot * vectors + i) * vector_bytes(type), _MM_HINT_T0);
+                }
+                f16s values = values_at(type, v, slot, size, c + 16 * i);
+#pragma GCC unroll 8
+                for (int t = 0; t < count; t++) {
+                    sums[i][t] = f_fma(f_all(share[(size_t)t * span + slot]), values, sums[i][t]);
+                }
+            }
+        }
+    }
+#pragma GCC unroll 32
+    for (int i = 0; i < vectors * count; i++) {
+        f_store(totals + i % count * size + c + 16 * (i / count), sums[i / count][i % count]);
+    }
+}
+
+/* The same for all columns. */
+INLINE void value_run(int type, int count, const struct attention *a, int from, int to, const float *shares, int span, float *totals) {
+    int c = 0, vectors = vectors_for(count);
+    if (from >= to) {
+        return;
+    }
+    for (; vectors > 1 && c + 16 * vectors <= a->size; c += 16 * vectors) {
+        value_tile(type, count, vectors, a, c, from, to, shares, span, totals);
+    }
+    for (; c < a->size; c += 16) {
+        value_tile(type, count, 1, a, c, from, to, shares, span, totals);
+    }
+}
+
+/* How many of the queries that are left go into the next tile. */
+INLINE int tile_of(int left) { return left > TILE_QUERIES + 2 || left == TILE_QUERIES ? TILE_QUERIES : min_of(left, 4); }
+
+/* Calls a function with a tile's number of queries as a constant. */
+#define WITH_TILE(count, function, type, ...)                \
+    switch (count) {                                         \
+        case 1: function(type, 1, __VA_ARGS__); break;       \
+        case 2: function(type, 2, __VA_ARGS__); break;       \
+        case 3: function(type, 3, __VA_ARGS__); break;       \
+        case 4: function(type, 4, __VA_ARGS__); break;       \
+        default: function(type, TILE_QUERIES, __VA_ARGS__);  \
+    }
+
+INLINE void all_scores(int type, const struct attention *a, int count, float *q, float *scores, int span) {
+    for (int i = 0, tile; i < count; i += tile) {
+        tile = tile_of(count - i);
+        for (int t = 0; t < tile; t++) {
+            const float *from = a->queries + query_offset(a, i + t);
+            for (int c = 0; c < a->size; c++) {
+                q[i * a->size + c * tile + t] = from[c];
+            }
+        }
+    }
+    for (int page = 0; page < span / PAGE; page += RUN_PAGES) {
+        for (int i = 0, tile; i < count; i += tile) {
+            tile = tile_of(count - i);
+            WITH_TILE(tile, score_run, type, a, page, q + i * a->size, scores + (size_t)i * span, span)
+        }
+    }
+}
+
+/*
+ * Queries lie in the order of their positions, so all of a tile see what both its first and its last one see. Each adds what lies before
+ * and behind that by itself: a share of 0 would not hide a value that is no number.
+ */
+INLINE void all_values(int type, const struct attention *a, int count, const float *shares, int span, int start, float *totals) {
+    memset(totals, 0, sizeof(float) * count * a->size);
+    for (int low = 0, high; low < span; low = high) {
+        high = low + RUN_PAGES * PAGE;
+        for (int i = 0, tile; i < count; i += tile) {
+            tile = tile_of(count - i);
+            int from = first_seen(a, i + tile - 1) - start, to = max_of(from, end_seen(a, i) - start);
+            for (int t = i; t < i + tile && low < from; t++) {
+                value_run(type, 1, a, max_of(low, first_seen(a, t) - start), min_of(high, min_of(from, end_seen(a, t) - start)),
+                    shares + (size_t)t * span, span, totals + t * a->size);
+            }
+            WITH_TILE(tile, value_run, type, a, max_of(low, from), min_of(high, to), shares + (size_t)i * span, span, totals + i * a->size)
+            for (int t = i; t < i + tile && to < high; t++) {
+                value_run(type, 1, a, max_of(low, to), min_of(high, end_seen(a, t) - start), shares + (size_t)t * span, span,
+                    totals + t * a->size);
             }
         }
     }
 }
 
-/* The sums over positions of count queries from query on, for some columns. start: the first page's first position. */
-INLINE void value_tile(int type, int count, int vectors, const struct attention *a, int query, int c, const float *scores,
-                       const float *inverses, int span, int start) {
-    f16s sums[VALUE_QUERIES][VALUE_VECTORS];
-    int first[VALUE_QUERIES], end[VALUE_QUERIES];
-#pragma GCC unroll 4
-    for (int t = 0; t < count; t++) {
-        first[t] = first_seen(a, query + t);
-        end[t] = end_seen(a, query + t);
-#pragma GCC unroll 4
-        for (int i = 0; i < vectors; i++) {
-            sums[t][i] = f_zero();
+/* Prefetches the first run of keys or values, which no run before it does. */
+INLINE void ask_first_run(int type, const struct attention *a, int64_t offset, int span) {
+    for (int at = 0; at < a->size * vector_bytes(type); at += 64) {
+        for (int page = 0; page < min_of(RUN_PAGES, span / PAGE); page++) {
+            _mm_prefetch((const char *)page_at(a, page) + offset + at, _MM_HINT_T0);
         }
-    }
-    /* Queries lie in the order of their positions: all of them see what the last one and the first one see. */
-    int position = first[0], common = first[count - 1], after = max_of(common, end[0]), high = end[count - 1];
-    const float *shares = scores + (size_t)query * span - start;
-    for (; position < common; position++) {
-        add_position(type, count, vectors, page_at(a, (position - start) / PAGE) + a->values, position, a->size, c, shares + position,
-            span, first, end, sums);
-    }
-    while (position < after) {
-        const uint8_t *v = page_at(a, (position - start) / PAGE) + a->values;
-        for (int until = min_of(after, (position / PAGE + 1) * PAGE); position < until; position++) {
-            add_position(type, count, vectors, v, position, a->size, c, shares + position, span, NULL, NULL, sums);
-        }
-    }
-    for (; position < high; position++) {
-        add_position(type, count, vectors, page_at(a, (position - start) / PAGE) + a->values, position, a->size, c, shares + position,
-            span, first, end, sums);
-    }
-#pragma GCC unroll 4
-    for (int t = 0; t < count; t++) {
-        float *out = a->out + query_offset(a, query + t) + c;
-#pragma GCC unroll 4
-        for (int i = 0; i < vectors; i++) {
-            f_store(out + 16 * i, f_mul(sums[t][i], f_all(inverses[query + t])));
-        }
-    }
-}
-
-/* The scores of all queries, a tile of them after the other. */
-INLINE void all_scores(int type, const struct attention *a, int count, float *q, float *scores, int span) {
-    for (int i = 0; i < count;) {
-        float *of_tile = scores + (size_t)i * span;
-        if (SCORE_QUERIES >= 8 && count - i >= 8) {
-            score_tile(type, 8, a, i, q, of_tile, span);
-            i += 8;
-        } else if (count - i >= 4) {
-            score_tile(type, 4, a, i, q, of_tile, span);
-            i += 4;
-        } else {
-            score_tile(type, 1, a, i, q, of_tile, span);
-            i++;
-        }
-    }
-}
-
-INLINE void all_values(int type, int vectors, const struct attention *a, int count, int c, const float *scores, const float *inverses,
-                       int span, int start) {
-    int i = 0;
-    for (; i + VALUE_QUERIES <= count; i += VALUE_QUERIES) {
-        value_tile(type, VALUE_QUERIES, vectors, a, i, c, scores, inverses, span, start);
-    }
-    for (; i < count; i++) {
-        value_tile(type, 1, vectors, a, i, c, scores, inverses, span, start);
     }
 }
 
 INLINE void attend_to(int type, const struct attention *a, float *scratch) {
     int count = a->rows * a->heads;
     int start = first_seen(a, 0) / PAGE * PAGE, span = (end_seen(a, count - 1) + PAGE - 1) / PAGE * PAGE - start;
-    float *q = scratch, *inverses = q + SCORE_QUERIES * a->size, *scores = inverses + count;
-    all_scores(type, a, count, q, scores, span);
+    float *heads = scratch; /* They hold the queries first, and then the sums of values. */
+    float *scores = heads + (size_t)count * a->size, *inverses = scores + (size_t)count * span;
+    ask_first_run(type, a, a->keys, span);
+    all_scores(type, a, count, heads, scores, span);
+    ask_first_run(type, a, a->values, span);
     for (int i = 0; i < count; i++) {
         inverses[i] = soften(a, i, scores + (size_t)i * span, first_seen(a, i) - start, end_seen(a, i) - start, span);
     }
-    int c = 0;
-    for (; VALUE_VECTORS > 1 && c + 16 * VALUE_VECTORS <= a->size; c += 16 * VALUE_VECTORS) {
-        all_values(type, VALUE_VECTORS, a, count, c, scores, inverses, span, start);
-    }
-    for (; c < a->size; c += 16) {
-        all_values(type, 1, a, count, c, scores, inverses, span, start);
+    all_values(type, a, count, scores, span, start, heads);
+    for (int i = 0; i < count; i++) {
+        float *out = a->out + query_offset(a, i);
+        for (int c = 0; c < a->size; c += 16) {
+            f_store(out + c, f_mul(f_load(heads + i * a->size + c), f_all(inverses[i])));
+        }
     }
 }
 

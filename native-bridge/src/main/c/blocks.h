@@ -99,15 +99,24 @@ INLINE __m256i nibbles(const uint8_t *p) {
     return _mm256_and_si256(_mm256_set_m128i(_mm_srli_epi16(pairs, 4), pairs), _mm256_set1_epi8(15));
 }
 
+/* 16 in byte j where that byte has bit j mod 8 set. */
+INLINE __m256i sixteen_where_set(__m256i bytes) {
+    __m256i bit = _mm256_set1_epi64x((long long)0x8040201008040201);
+#ifdef __aarch64__
+    return _mm256_and_si256(_mm256_cmpeq_epi8(_mm256_and_si256(bytes, bit), bit), _mm256_set1_epi8(16));
+#else
+    /* Bit 7 is the sign, and turns -16 into 16. */
+    return _mm256_sign_epi8(_mm256_set1_epi64x((long long)0xf010101010101010), _mm256_and_si256(bytes, bit));
+#endif
+}
+
 /* 16 in byte j where bit j is set. */
 INLINE __m256i sixteens(uint32_t bits) {
 #ifdef __AVX512BW__
     return _mm256_maskz_set1_epi8(bits, 16);
 #else
-    __m256i spread = _mm256_shuffle_epi8(_mm256_set1_epi32((int)bits),
-        _mm256_setr_epi64x(0, 0x0101010101010101, 0x0202020202020202, 0x0303030303030303));
-    __m256i bit = _mm256_set1_epi64x((long long)0x8040201008040201);
-    return _mm256_and_si256(_mm256_cmpeq_epi8(_mm256_and_si256(spread, bit), bit), _mm256_set1_epi8(16));
+    return sixteen_where_set(_mm256_shuffle_epi8(_mm256_set1_epi32((int)bits),
+        _mm256_setr_epi64x(0, 0x0101010101010101, 0x0202020202020202, 0x0303030303030303)));
 #endif
 }
 
@@ -208,124 +217,6 @@ INLINE struct scale scale_at(int type, const uint8_t *p, int i) {
         default: s.scale = half_at(p); /* Q8_0, Q4_0, Q5_0, IQ4_NL */
     }
     return s;
-}
-
-/* The scales of 16 blocks of 32, in lanes. */
-struct scales {
-    f16s scale, constant;
-    i16s halves[2], factors[2];
-};
-
-/* Sixteen halves, bytes apart. */
-INLINE f16s halves_apart(const uint8_t *p, int bytes) {
-#define H(b) (short)(p[(b) * bytes] | p[(b) * bytes + 1] << 8)
-    return f_of_halves16(
-        _mm256_setr_epi16(H(0), H(1), H(2), H(3), H(4), H(5), H(6), H(7), H(8), H(9), H(10), H(11), H(12), H(13), H(14), H(15)));
-#undef H
-}
-
-#ifdef __AVX512F__
-
-/* The scales of eight blocks of 18 bytes. */
-INLINE __m128i halves_of_eight(const uint8_t *p) {
-    __m512i places = _mm512_castsi128_si512(_mm_setr_epi16(0, 9, 18, 27, 36, 45, 54, 63));
-    return _mm512_castsi512_si128(_mm512_permutex2var_epi16(_mm512_loadu_si512(p), places, _mm512_loadu_si512(p + 64)));
-}
-
-/* As scales_of_k, of two blocks at once: bytes of 16 scales below, 16 factors above. p: 16 bytes of each block. */
-INLINE __m256i scales_of_two_k(__m256i p) {
-    __m256i low = _mm256_shuffle_epi32(p, 0x99), both = _mm256_shuffle_epi32(p, 0xff);
-    both = _mm256_srlv_epi32(both, _mm256_setr_epi32(0, 0, 0, 4, 0, 0, 0, 4));
-    __m256i upper = _mm256_or_si256(_mm256_and_si256(both, _mm256_set1_epi8(15)),
-        _mm256_and_si256(_mm256_srli_epi32(low, 2), _mm256_set1_epi8(0x30)));
-    __m256i all = _mm256_blend_epi32(_mm256_and_si256(low, _mm256_set1_epi8(63)), upper, 0xcc);
-    return _mm256_permutevar8x32_epi32(all, _mm256_setr_epi32(0, 2, 4, 6, 1, 3, 5, 7));
-}
-
-#endif
-
-INLINE struct scales scales_at(int type, const uint8_t *p) {
-    struct scales s;
-    switch (type) {
-#ifdef __AVX512F__
-        case Q4_0: case IQ4_NL:
-            s.scale = f_of_halves16(_mm256_set_m128i(halves_of_eight(p + 8 * type_bytes(type)), halves_of_eight(p)));
-            return s;
-        case Q4_K: case Q5_K: {
-            __m128i a = load16(p), b = load16(p + type_bytes(type));
-            __m256i bytes = scales_of_two_k(_mm256_set_m128i(b, a));
-            /* both blocks' scale, and their constant's turned */
-            __m128 pair = _mm_xor_ps(_mm_cvtph_ps(_mm_unpacklo_epi32(a, b)), _mm_setr_ps(0.0f, -0.0f, 0.0f, -0.0f));
-            __m512 four = _mm512_castps128_ps512(pair);
-            __m512i scales = _mm512_inserti64x4(_mm512_setzero_si512(), _mm256_set1_epi32(2), 1);
-            s.scale = f_mul((f16s){_mm512_permutexvar_ps(scales, four)}, f_of_bytes(_mm256_castsi256_si128(bytes)));
-            s.constant = f_mul((f16s){_mm512_permutexvar_ps(_mm512_add_epi32(scales, _mm512_set1_epi32(1)), four)},
-                f_of_bytes(_mm256_extracti128_si256(bytes, 1)));
-            return s;
-        }
-        case Q8_0: case Q5_0:
-#else
-        case Q8_0: case Q4_0: case Q5_0: case IQ4_NL:
-#endif
-            s.scale = halves_apart(p, type_bytes(type));
-            return s;
-        case Q4_1: case Q5_1:
-            s.scale = halves_apart(p, type_bytes(type));
-            s.constant = halves_apart(p + 2, type_bytes(type));
-            return s;
-#ifndef __AVX512F__
-        case Q4_K: case Q5_K: {
-            const uint8_t *q = p + type_bytes(type);
-            uint64_t scales[2], factors[2];
-            scales_of_k(p + 4, &scales[0], &factors[0]);
-            scales_of_k(q + 4, &scales[1], &factors[1]);
-            s.scale = f_mul(f_halves(half_at(p), half_at(q)), f_of_bytes(_mm_set_epi64x((long long)scales[1], (long long)scales[0])));
-            s.constant = f_mul(f_halves(-half_at(p + 2), -half_at(q + 2)),
-                f_of_bytes(_mm_set_epi64x((long long)factors[1], (long long)factors[0])));
-            return s;
-        }
-#endif
-        case Q6_K: {
-            s.scale = f_halves(half_at(p + 208), half_at(p + 418));
-            __m256i a = _mm256_cvtepi8_epi16(load16(p + 192)), b = _mm256_cvtepi8_epi16(load16(p + 402));
-#ifdef __AVX512F__
-            __m512i both = _mm512_inserti64x4(_mm512_castsi256_si512(a), b, 1);
-            s.halves[0] = (i16s){_mm512_srai_epi32(_mm512_slli_epi32(both, 16), 16)};
-            s.halves[1] = (i16s){_mm512_srai_epi32(both, 16)};
-#else
-            s.halves[0] = (i16s){_mm256_srai_epi32(_mm256_slli_epi32(a, 16), 16), _mm256_srai_epi32(_mm256_slli_epi32(b, 16), 16)};
-            s.halves[1] = (i16s){_mm256_srai_epi32(a, 16), _mm256_srai_epi32(b, 16)};
-#endif
-            return s;
-        }
-        default: {
-            float scale[16], constant[16];
-            int halves[2][16], factors[2][16];
-#pragma GCC unroll 16
-            for (int b = 0; b < 16; b++) {
-                struct scale one = scale_at(type, p + b / type_parts(type) * type_bytes(type), b % type_parts(type));
-                scale[b] = one.scale;
-                constant[b] = one.constant;
-                for (int half = 0; half < 2; half++) {
-                    halves[half][b] = one.halves[half];
-                    factors[half][b] = one.factors[half];
-                }
-            }
-            s.scale = f_of_array(scale);
-            if (has_constant(type)) {
-                s.constant = f_of_array(constant);
-            }
-            for (int half = 0; half < 2; half++) {
-                if (has_halves(type)) {
-                    s.halves[half] = i_of_array(halves[half]);
-                }
-                if (type == Q2_K) {
-                    s.factors[half] = i_of_array(factors[half]);
-                }
-            }
-            return s;
-        }
-    }
 }
 
 #endif

@@ -58,10 +58,10 @@ NEON_INLINE void _mm256_maskstore_ps(float *p, __m256i mask, __m256 x) {
 }
 NEON_INLINE __m128i _mm_setzero_si128(void) { return vdupq_n_u8(0); }
 NEON_INLINE __m128i _mm_set1_epi8(char x) { return vdupq_n_u8((uint8_t)x); }
+NEON_INLINE __m128i _mm_set1_epi32(int x) { return BYTES_OF(vdupq_n_s32(x)); }
 NEON_INLINE __m128i _mm_set_epi64x(long long high, long long low) {
     return vreinterpretq_u8_u64(vcombine_u64(vcreate_u64((uint64_t)low), vcreate_u64((uint64_t)high)));
 }
-NEON_INLINE __m128i _mm_cvtsi64_si128(long long low) { return _mm_set_epi64x(0, low); }
 #define _mm_setr_epi8(...) vreinterpretq_u8_s8((int8x16_t){__VA_ARGS__})
 NEON_INLINE __m256i _mm256_set_m128i(__m128i high, __m128i low) { return (__m256i){low, high}; }
 NEON_INLINE __m256i _mm256_broadcastsi128_si256(__m128i x) { return (__m256i){x, x}; }
@@ -74,10 +74,6 @@ NEON_INLINE __m256i _mm256_setr_epi64x(long long a, long long b, long long c, lo
 }
 NEON_INLINE __m256i _mm256_setr_epi32(int a, int b, int c, int d, int e, int f, int g, int h) {
     return (__m256i){BYTES_OF(((int32x4_t){a, b, c, d})), BYTES_OF(((int32x4_t){e, f, g, h}))};
-}
-NEON_INLINE __m256i _mm256_setr_epi16(short a, short b, short c, short d, short e, short f, short g, short h, short i, short j, short k,
-                                      short l, short m, short n, short o, short p) {
-    return (__m256i){vreinterpretq_u8_s16((int16x8_t){a, b, c, d, e, f, g, h}), vreinterpretq_u8_s16((int16x8_t){i, j, k, l, m, n, o, p})};
 }
 NEON_INLINE __m256 _mm256_set1_ps(float x) { return (__m256){vdupq_n_f32(x), vdupq_n_f32(x)}; }
 NEON_INLINE __m256 _mm256_setzero_ps(void) { return _mm256_set1_ps(0); }
@@ -111,9 +107,11 @@ NEON_INLINE __m256i _mm256_slli_epi16(__m256i x, int by) { return (__m256i){shor
 NEON_INLINE __m128i ints_shifted(__m128i x, int left) { return BYTES_OF(vshlq_s32(INTS(x), vdupq_n_s32(left))); }
 NEON_INLINE __m256i _mm256_slli_epi32(__m256i x, int by) { return (__m256i){ints_shifted(x.a, by), ints_shifted(x.b, by)}; }
 NEON_INLINE __m256i _mm256_srai_epi32(__m256i x, int by) { return (__m256i){ints_shifted(x.a, -by), ints_shifted(x.b, -by)}; }
+NEON_INLINE __m128i words_right(__m128i x, __m128i by) { return vreinterpretq_u8_u32(vshlq_u32(WORDS(x), vnegq_s32(INTS(by)))); }
+PAIR2(_mm256_srlv_epi32, words_right)
 NEON_INLINE __m128i _mm_srli_si128(__m128i x, int bytes) { return bytes == 8 ? vextq_u8(x, vdupq_n_u8(0), 8) : x; }
 
-/* Places. Indices of a look-up are below 16. */
+/* Places. Indices of a look-up are below 16, or 255 for zero. */
 PAIR2(_mm256_shuffle_epi8, vqtbl1q_u8)
 #define ZIP(NAME, ZIPPED, VIEW, BACK) \
     NEON_INLINE __m256i NAME(__m256i x, __m256i y) { return (__m256i){BACK(ZIPPED(VIEW(x.a), VIEW(y.a))), BACK(ZIPPED(VIEW(x.b), VIEW(y.b)))}; }
@@ -129,6 +127,11 @@ NEON_INLINE __m128i _mm_shuffle_epi32(__m128i x, int which) {
 }
 NEON_INLINE __m128 _mm_movehl_ps(__m128 x, __m128 y) { return vcombine_f32(vget_high_f32(y), vget_high_f32(x)); }
 NEON_INLINE __m128 _mm_movehdup_ps(__m128 x) { return vtrn2q_f32(x, x); }
+NEON_INLINE __m256 _mm256_movehdup_ps(__m256 x) { return (__m256){vtrn2q_f32(x.a, x.a), vtrn2q_f32(x.b, x.b)}; }
+NEON_INLINE __m256 _mm256_moveldup_ps(__m256 x) { return (__m256){vtrn1q_f32(x.a, x.a), vtrn1q_f32(x.b, x.b)}; }
+NEON_INLINE __m128i _mm_blend_epi16(__m128i x, __m128i y, int which) {
+    return vbslq_u8(vreinterpretq_u8_u16(vtstq_u16(vdupq_n_u16((uint16_t)which), (uint16x8_t){1, 2, 4, 8, 16, 32, 64, 128})), y, x);
+}
 
 /* Integers. */
 #define INTS2(NAME, OP) \
@@ -141,7 +144,6 @@ NEON_INLINE __m256i _mm256_cmpgt_epi32(__m256i x, __m256i y) {
     return (__m256i){vreinterpretq_u8_u32(vcgtq_s32(INTS(x.a), INTS(y.a))), vreinterpretq_u8_u32(vcgtq_s32(INTS(x.b), INTS(y.b)))};
 }
 NEON_INLINE __m128i _mm_max_epi32(__m128i x, __m128i y) { return BYTES_OF(vmaxq_s32(INTS(x), INTS(y))); }
-NEON_INLINE __m128i _mm_add_epi32(__m128i x, __m128i y) { return BYTES_OF(vaddq_s32(INTS(x), INTS(y))); }
 /* The sums of bytes 0..7 and 8..15; y is zero. */
 NEON_INLINE __m128i _mm_sad_epu8(__m128i x, __m128i y) {
     (void)y;
@@ -150,12 +152,7 @@ NEON_INLINE __m128i _mm_sad_epu8(__m128i x, __m128i y) {
 NEON_INLINE __m256i wide_signed(int16x8_t x) {
     return (__m256i){BYTES_OF(vmovl_s16(vget_low_s16(x))), BYTES_OF(vmovl_s16(vget_high_s16(x)))};
 }
-NEON_INLINE __m256i wide_unsigned(uint16x8_t x) {
-    return (__m256i){vreinterpretq_u8_u32(vmovl_u16(vget_low_u16(x))), vreinterpretq_u8_u32(vmovl_u16(vget_high_u16(x)))};
-}
 NEON_INLINE __m256i _mm256_cvtepi8_epi32(__m128i x) { return wide_signed(vmovl_s8(vget_low_s8(vreinterpretq_s8_u8(x)))); }
-NEON_INLINE __m256i _mm256_cvtepu8_epi32(__m128i x) { return wide_unsigned(vmovl_u8(vget_low_u8(x))); }
-NEON_INLINE __m256i _mm256_cvtepu16_epi32(__m128i x) { return wide_unsigned(SHORTS(x)); }
 NEON_INLINE __m256i _mm256_cvtepi8_epi16(__m128i x) {
     int8x16_t y = vreinterpretq_s8_u8(x);
     return (__m256i){vreinterpretq_u8_s16(vmovl_s8(vget_low_s8(y))), vreinterpretq_u8_s16(vmovl_s8(vget_high_s8(y)))};

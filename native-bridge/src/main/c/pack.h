@@ -75,18 +75,41 @@ INLINE int32_t starting_at(float nought, int sum) {
     return UNSIGNED_WEIGHTS ? bits - 128 * sum : sum;
 }
 
-INLINE void pack_cell(const float *x, struct cell *cell, struct halves *halves, int powers) {
+#if SPLIT_SIGNS
+INLINE void split_signs(const struct cell *cell, struct split_cell *split) {
+    __m128i zero = _mm_setzero_si128(), below = zero;
+    for (int half = 0; half < 2; half++) {
+        __m128i levels = _mm_loadu_si128((const __m128i *)cell->levels + half);
+        __m128i magnitudes = _mm_abs_epi8(levels), signs = _mm_cmpgt_epi8(zero, levels);
+        _mm_storeu_si128((__m128i *)split->magnitudes + half, magnitudes);
+        _mm_storeu_si128((__m128i *)split->signs + half, signs);
+        below = _mm_add_epi8(below, _mm_and_si128(magnitudes, signs));
+    }
+    __m128i sums = _mm_sad_epu8(below, zero);
+    split->start = _mm_cvtsi128_si32(sums) + _mm_extract_epi16(sums, 4);
+    split->scale = cell->scale;
+}
+#endif
+
+INLINE void pack_cell(const float *x, struct place place, size_t at, int powers) {
+    struct cell *cell = place.cells + at;
     cell->scale = quantise_block(x, cell->levels, powers);
     int first = sum_of_half(cell->levels), second = sum_of_half(cell->levels + BLOCK / 2);
     cell->nought = powers ? 12582912.0f * cell->scale : 0;
     cell->start = starting_at(cell->nought, first + second);
     cell->sum = (float)(first + second) * cell->scale;
     if (powers) {
-        *halves = (struct halves){{starting_at(cell->nought, first), starting_at(cell->nought, second)}, {(float)first, (float)second}};
+        place.halves[at] = (struct halves){{starting_at(cell->nought, first), starting_at(cell->nought, second)}, {(float)first, (float)second}};
     }
+#if SPLIT_SIGNS
+    if (!powers) {
+        split_signs(cell, place.split + at);
+    }
+#endif
 }
 
 static void pack_tiles(const float *x, int width, int tokens, int from, int to, int powers, int most, uint8_t *packed) {
+    static const float ZEROS[BLOCK];
     int blocks = width / BLOCK, starts[LANES];
     walk_starts(blocks, starts);
     for (int i = 0; i < tile_count(tokens, most); i++) {
@@ -96,12 +119,7 @@ static void pack_tiles(const float *x, int width, int tokens, int from, int to, 
         for (int t = tile.first > from ? tile.first : from; t < end && t < (to == tokens ? end : to); t++) {
             for (int b = 0; b < blocks; b++) {
                 size_t at = (size_t)(starts[b % LANES] + b / LANES) * tile.size + (t - tile.first);
-                if (t < tokens) {
-                    pack_cell(x + (size_t)t * width + b * BLOCK, place.cells + at, place.halves + at, powers);
-                } else {
-                    place.cells[at] = (struct cell){0};
-                    place.halves[at] = (struct halves){0};
-                }
+                pack_cell(t < tokens ? x + (size_t)t * width + b * BLOCK : ZEROS, place, at, powers);
             }
         }
     }

@@ -46,7 +46,7 @@ INLINE i16s start_of(int type, int32_t start, float nought) {
     return i_all(UNSIGNED_WEIGHTS ? start : bits - zero_level(type) * start);
 }
 
-INLINE struct place tokens_on(struct place x, int tokens) { return (struct place){x.cells + tokens, x.halves + tokens}; }
+INLINE struct place tokens_on(struct place x, int tokens) { return (struct place){x.cells + tokens, x.halves + tokens, x.split + tokens}; }
 
 /* What is multiplied at once: a block of PANELS panels and some tokens' levels there. */
 struct step {
@@ -56,6 +56,9 @@ struct step {
     f16s *lanes;        /* and from now on */
     f16s *products;     /* where halves have scales: of the first half */
 };
+
+/* Whether a type reads split cells. */
+INLINE int splits_signs(int type) { return SPLIT_SIGNS && is_signed(type) && !takes_powers(type); }
 
 /* Adds the sum of one panel and token to its lane; of a first half, keeps it. */
 INLINE void finish(int type, int half, const struct step *step, size_t apart, int i, i16s sum) {
@@ -72,7 +75,8 @@ INLINE void finish(int type, int half, const struct step *step, size_t apart, in
         product = f_fma(scale, product, step->products[i]);
     }
     f16s scale = f_load(panel + SCALES_AT);
-    f16s lane = f_fma(product, takes_powers(type) ? scale : f_mul(scale, f_all(x->scale)), step->before[i]);
+    float x_scale = splits_signs(type) ? step->x.split[i / PANELS].scale : x->scale;
+    f16s lane = f_fma(product, takes_powers(type) ? scale : f_mul(scale, f_all(x_scale)), step->before[i]);
     if (has_constant(type)) {
         f16s total = f_all(x->sum);
         if (type == Q2_K) { /* of each half, times its factor: exact */
@@ -85,9 +89,36 @@ INLINE void finish(int type, int half, const struct step *step, size_t apart, in
     step->lanes[i] = lane;
 }
 
+#if SPLIT_SIGNS
+/* A step's sums from split cells. Any unit can do the exclusive or, whereas vpsignb would wait for the two that multiply. */
+INLINE void take_split_step(int count, const struct step *step, i16s sums[]) {
+    const struct split_cell *x = step->x.split;
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) {
+        sums[t] = i_all(x[t].start);
+    }
+#pragma GCC unroll 8
+    for (int j = 0; j < 8; j++) {
+        i16s weights = i_load(step->panel + 64 * j);
+#pragma GCC unroll 4
+        for (int t = 0; t < count; t++) {
+            i16s magnitudes = four_of(x[t].magnitudes + 4 * j), flipped = i_xor(weights, four_of(x[t].signs + 4 * j));
+            sums[t].a = now(_mm256_add_epi32(sums[t].a, widened(sums_of_two(magnitudes.a, flipped.a))));
+            sums[t].b = now(_mm256_add_epi32(sums[t].b, widened(sums_of_two(magnitudes.b, flipped.b))));
+        }
+    }
+}
+#endif
+
 /* A step's sums; those of the former step, if there is one, are finished on the way. */
 INLINE void take_step(int type, int half, int count, const struct step *step, i16s sums[], const struct step *former, i16s former_sums[],
                       size_t apart) {
+#if SPLIT_SIGNS
+    if (splits_signs(type)) {
+        take_split_step(count, step, sums);
+        return;
+    }
+#endif
     int all = PANELS * count, registers = has_halves(type) ? 4 : 8;
     i16s narrow[PANELS * TILE];
     const uint8_t *panel = step->panel;
@@ -123,6 +154,20 @@ INLINE void take_step(int type, int half, int count, const struct step *step, i1
             }
         }
     }
+}
+
+/* Makes the compiler complete all integer sums before it scales one: it would put long chains of waiting instructions in a row. */
+INLINE void complete_sums(int type, int count, i16s sums[]) {
+#if SPLIT_SIGNS
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) {
+        if (!has_halves(type)) {
+            __asm__ volatile("" : "+x"(sums[t].a), "+x"(sums[t].b)::"memory");
+        }
+    }
+#else
+    (void)type, (void)count, (void)sums;
+#endif
 }
 
 /* Bytes that will be packed next: some are asked for with each step, so that memory works while products are added. */
@@ -205,6 +250,7 @@ INLINE void panel_tile(int type, int count, const uint8_t *panel, size_t apart, 
 #pragma GCC unroll 2
                     for (int half = 0; half < 1 + has_halves(type); half++) {
                         take_step(type, half, together, &step, sums[0], NULL, NULL, apart);
+                        complete_sums(type, together, sums[0]);
 #pragma GCC unroll 16
                         for (int i = 0; i < together * PANELS; i++) {
                             finish(type, half, &step, apart, i, sums[0][i]);

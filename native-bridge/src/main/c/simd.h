@@ -52,6 +52,7 @@ INLINE i16s i_of_bits(f16s a) { return (i16s){_mm512_castps_si512(a.v)}; }
 INLINE f16s f_of_signed(__m128i a) { return (f16s){_mm512_cvtepi32_ps(_mm512_cvtepi8_epi32(a))}; }
 INLINE f16s f_of(i16s a) { return (f16s){_mm512_cvtepi32_ps(a.v)}; }
 INLINE f16s f_of_halves16(__m256i a) { return (f16s){_mm512_cvtph_ps(a)}; }
+INLINE f16s f_of_halves_at(const void *p) { return f_of_halves16(_mm256_loadu_si256(p)); }
 INLINE f16s f_of_upper16(__m256i a) {
     return (f16s){_mm512_castsi512_ps(_mm512_slli_epi32(_mm512_cvtepu16_epi32(a), 16))};
 }
@@ -129,7 +130,6 @@ INLINE void f_store_some(float *p, f16s a, int count) {
     _mm256_maskstore_ps(p + 8, first_lanes(count, 8), a.b);
 }
 INLINE f16s f_all(float a) { return (f16s){_mm256_set1_ps(a), _mm256_set1_ps(a)}; }
-INLINE f16s f_halves(float low, float high) { return (f16s){_mm256_set1_ps(low), _mm256_set1_ps(high)}; }
 INLINE f16s f_add(f16s a, f16s b) { return (f16s){_mm256_add_ps(a.a, b.a), _mm256_add_ps(a.b, b.b)}; }
 INLINE f16s f_mul(f16s a, f16s b) { return (f16s){_mm256_mul_ps(a.a, b.a), _mm256_mul_ps(a.b, b.b)}; }
 INLINE f16s f_fma(f16s a, f16s b, f16s c) { return (f16s){_mm256_fmadd_ps(a.a, b.a, c.a), _mm256_fmadd_ps(a.b, b.b, c.b)}; }
@@ -173,12 +173,8 @@ INLINE f16s f_of(i16s a) { return (f16s){_mm256_cvtepi32_ps(a.a), _mm256_cvtepi3
 INLINE f16s f_of_halves16(__m256i a) {
     return (f16s){_mm256_cvtph_ps(_mm256_castsi256_si128(a)), _mm256_cvtph_ps(_mm256_extracti128_si256(a, 1))};
 }
-INLINE f16s f_of_upper16(__m256i a) {
-    return (f16s){_mm256_castsi256_ps(_mm256_slli_epi32(_mm256_cvtepu16_epi32(_mm256_castsi256_si128(a)), 16)),
-                  _mm256_castsi256_ps(_mm256_slli_epi32(_mm256_cvtepu16_epi32(_mm256_extracti128_si256(a, 1)), 16))};
-}
-INLINE f16s f_of_bytes(__m128i a) {
-    return (f16s){_mm256_cvtepi32_ps(_mm256_cvtepu8_epi32(a)), _mm256_cvtepi32_ps(_mm256_cvtepu8_epi32(_mm_srli_si128(a, 8)))};
+INLINE f16s f_of_halves_at(const void *p) {
+    return (f16s){_mm256_cvtph_ps(_mm_loadu_si128(p)), _mm256_cvtph_ps(_mm_loadu_si128((const __m128i *)p + 1))};
 }
 INLINE i16s i_load(const void *p) {
     return (i16s){_mm256_loadu_si256(p), _mm256_loadu_si256((const __m256i *)((const char *)p + 32))};
@@ -206,7 +202,6 @@ INLINE __m128i bytes_of(i16s a) {
     __m256i words = _mm256_permute4x64_epi64(_mm256_packs_epi32(a.a, a.b), 0xd8);
     return _mm_packs_epi16(_mm256_castsi256_si128(words), _mm256_extracti128_si256(words, 1));
 }
-INLINE f16s f_of_array(const float a[16]) { return (f16s){_mm256_setr_ps(EIGHT(a, 0)), _mm256_setr_ps(EIGHT(a, 8))}; }
 INLINE i16s i_of_array(const int a[16]) { return (i16s){_mm256_setr_epi32(EIGHT(a, 0)), _mm256_setr_epi32(EIGHT(a, 8))}; }
 INLINE void i_store(void *p, i16s a) {
     _mm256_storeu_si256(p, a.a);
@@ -296,11 +291,13 @@ INLINE __m256i dot4(__m256i sum, __m256i weights, __m256i x) {
  * of these can be added before the second step widens them: eight for 4 bits, since 8 * 2 * 15 * 127 is 30,480.
  */
 #if UNSIGNED_WEIGHTS || defined(__aarch64__)
+#define SPLIT_SIGNS 0
 INLINE int sums_in_16(int bits) { return (void)bits, 1; }
 INLINE __m256i sums_of_two(__m256i weights, __m256i x) { return dot4(_mm256_setzero_si256(), weights, x); }
 INLINE __m256i add_in_16(__m256i a, __m256i b) { return _mm256_add_epi32(a, b); }
 INLINE __m256i widened(__m256i a) { return a; }
 #else
+#define SPLIT_SIGNS 1
 INLINE int sums_in_16(int bits) { return bits <= 4 ? 8 : bits <= 6 ? 8 >> (bits - 4) : 1; }
 INLINE __m256i sums_of_two(__m256i weights, __m256i x) { return _mm256_maddubs_epi16(weights, x); }
 INLINE __m256i add_in_16(__m256i a, __m256i b) { return now(_mm256_add_epi16(a, b)); }

@@ -430,8 +430,11 @@ class KernelAgreementTest {
 
     /** So many tokens, and then one more, through six heads over three KV heads. */
     static List<Float> attention(Kernels kernels, int headSize, CacheType cacheType, Op.Scores scores, int tokens) {
-        int heads = 6;
-        int kvHeads = 3;
+        return attention(kernels, 6, 3, headSize, cacheType, scores, tokens);
+    }
+
+    static List<Float> attention(
+            Kernels kernels, int heads, int kvHeads, int headSize, CacheType cacheType, Op.Scores scores, int tokens) {
         Random random = new Random(SEED + headSize);
         StageProgram.Builder program = new StageProgram.Builder();
         Slot queries = program.slot("queries", heads * headSize);

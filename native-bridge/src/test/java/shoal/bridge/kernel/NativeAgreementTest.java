@@ -89,7 +89,9 @@ class NativeAgreementTest {
         int block = type.blockValues();
         int[] widths = block == 256
                 ? new int[] {256, 512, 768, 1280}
-                : block > 1 ? new int[] {32, 64, 480, 512, 544, 1056} : new int[] {1, 15, 16, 17, 33, 100, 259};
+                : block > 1
+                        ? new int[] {32, 64, 160, 480, 512, 544, 896, 1056}
+                        : new int[] {1, 15, 16, 17, 33, 100, 259};
         for (int columns : widths) {
             for (int rows : new int[] {1, 4, 16, 17, 35}) {
                 for (int tokens : TOKENS) {
@@ -158,6 +160,46 @@ class NativeAgreementTest {
                                 type + " heads of " + headSize + ", " + scores + ", in many calls");
                     }
                 }
+            }
+        }
+    }
+
+    /** The heads of published models: every size of a tile, and one token's heads cut over threads. */
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("levels")
+    void attendsAsTheOracleWithAnyGroupOfHeads(InstructionSet level) {
+        try (Kernels oracle = new HostKernels("scalar", SCALAR, 1);
+                Kernels two = new HostKernels("native", operations(level), 2);
+                Kernels three = new HostKernels("native", operations(level), 3)) {
+            for (int[] heads : new int[][] {{9, 3}, {4, 1}, {7, 1}, {10, 2}, {2, 2}}) {
+                for (int window : new int[] {0, 3, 70}) {
+                    var scores = new Op.Scores(0.05f, window, 0, null);
+                    var expected =
+                            KernelAgreementTest.attention(oracle, heads[0], heads[1], 64, CacheType.F16, scores, 139);
+                    for (Kernels kernels : List.of(two, three)) {
+                        assertEquals(
+                                expected,
+                                KernelAgreementTest.attention(
+                                        kernels, heads[0], heads[1], 64, CacheType.F16, scores, 139),
+                                Arrays.toString(heads) + " heads, window " + window);
+                    }
+                }
+            }
+        }
+    }
+
+    /** The end of a short row is read together with the beginning of the next one. */
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("levels")
+    void aDamagedRowLeavesTheRowBeforeItAlone(InstructionSet level) {
+        Random random = new Random(SEED);
+        for (GgmlType type : List.of(GgmlType.Q8_0, GgmlType.Q5_0, GgmlType.Q4_1, GgmlType.Q4_K)) {
+            int columns = type == GgmlType.Q4_K ? 768 : 576;
+            try (Arena arena = Arena.ofConfined()) {
+                var weights = new HostWeights(
+                        type, 8, columns, KernelAgreementTest.randomBlocks(type, 8 * columns, random, arena));
+                weights.bytes().asSlice(3 * weights.rowBytes(), 4).fill((byte) 0xff);
+                compare(operations(level), weights, activations(columns, 1, random), 1);
             }
         }
     }

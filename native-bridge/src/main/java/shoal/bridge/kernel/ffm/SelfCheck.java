@@ -30,7 +30,7 @@ final class SelfCheck {
     private static final int ROWS = 5;
     private static final int HEAD = 32;
 
-    /** For one and four the row kernels run, for nine those that pack panels. */
+    /** For one the row kernels run, for nine those that pack panels; for four it depends on the instruction set. */
     private static final int[] TOKENS = {1, 4, 9};
 
     private static final int MOST_TOKENS = 9;
