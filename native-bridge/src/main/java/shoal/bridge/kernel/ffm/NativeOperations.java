@@ -3,6 +3,7 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import shoal.bridge.kernel.ActivationScale;
@@ -22,7 +23,7 @@ import shoal.codec.gguf.GgmlType;
  * operations.
  */
 public final class NativeOperations implements HostOperations {
-    static final Set<GgmlType> TYPES = Set.of(
+    static final Set<GgmlType> TYPES = EnumSet.of(
             GgmlType.F32,
             GgmlType.F16,
             GgmlType.BF16,
@@ -105,6 +106,12 @@ public final class NativeOperations implements HostOperations {
             });
             x.packed(NativeOperations.class, tokens);
         }
+    }
+
+    @Override
+    public boolean preparesAlike(GgmlType one, GgmlType other) {
+        return one == other
+                || (TYPES.contains(one) && TYPES.contains(other) && one.blockValues() == other.blockValues());
     }
 
     @Override

@@ -18,10 +18,20 @@ public final class ComputePool implements AutoCloseable {
      */
     private static final int SPINS = 6_000;
 
-    /** Multiplications below which waking another thread costs more than it saves. */
-    private static final long WORTH_A_THREAD = 400_000;
+    /** A spinning worker offers its core so often: other nodes, event loops and the JIT compiler may have no other. */
+    private static final int SPINS_PER_YIELD = 64;
 
-    private static final int PIECES_PER_THREAD = 16;
+    /** The caller waits so long for the last piece before it sleeps: the worker that has it may need the caller's core. */
+    private static final int CALLER_SPINS = 1_500;
+
+    /** Multiplications below which handing work to another thread costs more than it saves. */
+    private static final long WORTH_A_THREAD = 60_000;
+
+    /** Each piece begins with a wait for memory, so a small matrix gets few. */
+    private static final long WORTH_A_PIECE = 200_000;
+
+    private static final int LEAST_PIECES_PER_THREAD = 3;
+    private static final int MOST_PIECES_PER_THREAD = 16;
 
     private final List<Worker> workers = new ArrayList<>();
     private final int threads;
@@ -46,7 +56,12 @@ public final class ComputePool implements AutoCloseable {
 
     /** Into how many pieces so many multiplications are to be split. */
     public int pieces(long multiplications) {
-        return multiplications < WORTH_A_THREAD || threads == 1 ? 1 : threads * PIECES_PER_THREAD;
+        if (multiplications < WORTH_A_THREAD || threads == 1) {
+            return 1;
+        }
+        return threads
+                * Math.clamp(
+                        multiplications / WORTH_A_PIECE / threads, LEAST_PIECES_PER_THREAD, MOST_PIECES_PER_THREAD);
     }
 
     /** Calls body with 0..count-1, each once, and returns when all have returned. The first failure is thrown here. */
@@ -109,6 +124,7 @@ public final class ComputePool implements AutoCloseable {
         private final Thread caller;
         private final AtomicInteger next = new AtomicInteger();
         private final AtomicInteger done = new AtomicInteger();
+        private volatile boolean callerParked;
         private volatile @Nullable Throwable failure;
 
         Job(int size, int least, int most, int threads, RangeBody body, Thread caller) {
@@ -130,7 +146,7 @@ public final class ComputePool implements AutoCloseable {
                     } catch (Throwable thrown) {
                         failure = thrown;
                     }
-                    if (done.addAndGet(to - from) == size) {
+                    if (done.addAndGet(to - from) == size && callerParked) {
                         LockSupport.unpark(caller);
                     }
                 }
@@ -143,8 +159,10 @@ public final class ComputePool implements AutoCloseable {
 
         void await() {
             for (int spin = 0; done.get() < size; spin++) {
-                if (spin < SPINS) {
+                if (spin < CALLER_SPINS) {
                     Thread.onSpinWait();
+                } else if (!callerParked) {
+                    callerParked = true; // The loop looks once more, so the last piece cannot end unnoticed.
                 } else {
                     LockSupport.park(this);
                 }
@@ -166,7 +184,9 @@ public final class ComputePool implements AutoCloseable {
                     seen = job;
                     spin = 0;
                 } else if (spin < SPINS) {
-                    spin++;
+                    if (++spin % SPINS_PER_YIELD == 0) {
+                        Thread.yield();
+                    }
                     Thread.onSpinWait();
                 } else {
                     seen = null; // a finished job is not kept alive; meeting it again does no harm

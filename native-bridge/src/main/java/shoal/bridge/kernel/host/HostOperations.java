@@ -19,6 +19,11 @@ public interface HostOperations {
         }
     }
 
+    /** Whether activations that were {@link #prepare}d for weights of one type serve the other type too. */
+    default boolean preparesAlike(GgmlType one, GgmlType other) {
+        return one == other;
+    }
+
     /**
      * out[t * outStride + outColumn + r] = row firstRow + r of w times row t of x, for r below rowCount and t below tokens. Reads
      * x quantised if w is. Many threads at once, on disjoint rows.

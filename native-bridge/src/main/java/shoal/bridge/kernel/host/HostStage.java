@@ -28,13 +28,11 @@ final class HostStage implements CompiledStage {
     private static final ValueLayout.OfFloat FLOAT =
             ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
-    /** Queries that share a page of keys and values once it is in the cache, at most (but for one token's heads). */
-    private static final int QUERIES_TOGETHER = 32;
-
     private final StageProgram program;
     private final HostOperations operations;
     private final ComputePool pool;
     private final MatrixProducts products;
+    private final BatchAttention attentions;
     private final HostPages pages;
     private final HostBuffer[] buffers;
     private final Map<RopeTable, float[]> angles = new IdentityHashMap<>();
@@ -51,6 +49,7 @@ final class HostStage implements CompiledStage {
         this.operations = operations;
         this.pool = pool;
         products = new MatrixProducts(operations, pool);
+        attentions = new BatchAttention(program.cache(), operations, pool);
         pages = new HostPages(program.cache());
         buffers = program.slots().stream()
                 .map(slot -> new HostBuffer(slot.width()))
@@ -226,7 +225,14 @@ final class HostStage implements CompiledStage {
             }
             case Op.Rope rope -> rope(rope, rows);
             case Op.Store(int layer, Slot keys, Slot values) -> store(layer, keys, values, rows);
-            case Op.Attention attention -> attention(attention, rows);
+            case Op.Attention attention ->
+                attentions.attend(
+                        attention,
+                        sequences,
+                        positions,
+                        rows,
+                        buffer(attention.queries()).values(),
+                        buffer(attention.out()).overwrite(rows));
             case Op.Gate(Slot gate, Slot up, Op.Gating gating) -> gate(buffer(gate), buffer(up), gating, rows);
             case Op.Gelu(Slot values) -> gelu(buffer(values).change(), rows * values.width());
             case Op.Scale(Slot values, float factor) -> scale(buffer(values).change(), rows * values.width(), factor);
@@ -342,13 +348,15 @@ final class HostStage implements CompiledStage {
     private float[] turns(RopeTable table, int rows) {
         int pairs = table.pairs();
         float[] turns = new float[2 * rows * pairs];
-        for (int t = 0; t < rows; t++) {
-            for (int i = 0; i < pairs; i++) {
-                double angle = positions[t] * table.frequencies()[i];
-                turns[2 * (t * pairs + i)] = (float) StrictMath.cos(angle) * table.magnitude();
-                turns[2 * (t * pairs + i) + 1] = (float) StrictMath.sin(angle) * table.magnitude();
+        pool.ranges(rows, pool.pieces(100L * rows * pairs), (from, to) -> {
+            for (int t = from; t < to; t++) {
+                for (int i = 0; i < pairs; i++) {
+                    double angle = positions[t] * table.frequencies()[i];
+                    turns[2 * (t * pairs + i)] = (float) StrictMath.cos(angle) * table.magnitude();
+                    turns[2 * (t * pairs + i) + 1] = (float) StrictMath.sin(angle) * table.magnitude();
+                }
             }
-        }
+        });
         return turns;
     }
 
@@ -360,51 +368,6 @@ final class HostStage implements CompiledStage {
                 sequences[t].store(layer, positions[t], k, v, t * keys.width());
             }
         });
-    }
-
-    private void attention(Op.Attention attention, int rows) {
-        int heads = attention.heads();
-        int headSize = program.cache().headSize();
-        int group = heads / program.cache().kvHeads();
-        float[] queries = buffer(attention.queries()).values();
-        float[] out = buffer(attention.out()).overwrite(rows);
-        long work = 0;
-        for (int t = 0; t < rows; t++) {
-            work += positions[t] + 1 - attention.scores().first(positions[t]);
-        }
-        int kvHeads = program.cache().kvHeads();
-        int together = Math.max(1, QUERIES_TOGETHER / group);
-        List<AttentionBlock> blocks = new ArrayList<>();
-        for (int t = 0; t < rows; ) {
-            int count = 1;
-            while (count < together && t + count < rows && sequences[t + count] == sequences[t]) {
-                count++;
-            }
-            for (int kvHead = 0; kvHead < kvHeads; kvHead++) {
-                int firstHead = kvHead * group;
-                blocks.add(new AttentionBlock(
-                        sequences[t],
-                        attention.layer(),
-                        kvHead,
-                        positions[t],
-                        count,
-                        firstHead,
-                        group,
-                        queries,
-                        (t * heads + firstHead) * headSize,
-                        heads * headSize,
-                        attention.scores(),
-                        out));
-            }
-            t += count;
-        }
-        long multiplications = 2 * work * heads * headSize;
-        if (pool.pieces(multiplications) == 1) {
-            blocks.forEach(operations::attend);
-        } else {
-            // the last tokens see the most, so they go first
-            pool.run(blocks.size(), i -> operations.attend(blocks.get(blocks.size() - 1 - i)));
-        }
     }
 
     private void gate(HostBuffer gate, HostBuffer up, Op.Gating gating, int rows) {

@@ -28,7 +28,7 @@ final class MatrixProducts {
     void multiply(List<Product> products, HostBuffer in, int tokens) {
         int from = 0;
         for (int to = 1; to <= products.size(); to++) {
-            if (to == products.size() || type(products, to) != type(products, from)) {
+            if (to == products.size() || !operations.preparesAlike(type(products, to), type(products, from))) {
                 multiplyAlike(products.subList(from, to), in, tokens);
                 from = to;
             }
@@ -39,7 +39,7 @@ final class MatrixProducts {
         return products.get(index).weights().type();
     }
 
-    /** Matrices of one type count as one: after each of them, threads would wait for each other. */
+    /** Matrices that read the same form of the activations count as one: after each of them, threads would wait for each other. */
     private void multiplyAlike(List<Product> products, HostBuffer in, int tokens) {
         HostWeights first = products.getFirst().weights();
         operations.prepare(first, in, tokens, pool, pool.pieces(4L * tokens * first.columns()));
