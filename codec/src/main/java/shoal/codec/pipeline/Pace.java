@@ -75,7 +75,8 @@ public final class Pace {
         if (of.early.size() > EARLY) {
             of.early.remove();
         }
-        if (of.early.size() < LATE) {
+        // This runs for every token, and a micro-batch that was quick needs no sorting to tell that.
+        if (of.early.size() < LATE || micros <= LEAST_MICROS) {
             return false;
         }
         long usual = median(of.early);

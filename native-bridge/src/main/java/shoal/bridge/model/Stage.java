@@ -18,8 +18,7 @@ import shoal.codec.base.MalformedException;
  * kernels must outlive it. Batches run one at a time, further callers wait; a sequence is used by one caller at a time.
  */
 public final class Stage implements AutoCloseable {
-    private static final ValueLayout.OfFloat FLOAT =
-            ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+    private static final ValueLayout.OfInt BITS = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     private final ModelConfig config;
     private final LayerRange range;
@@ -244,13 +243,13 @@ public final class Stage implements AutoCloseable {
                 + " are no finite numbers, though all weights are: they grow beyond what fits in 32 bits" + orCache);
     }
 
-    /** Zero times a finite number is zero, times anything else it is NaN: one sum tells of all. */
+    /** Only an exponent of all ones carries into the sign bit. The JIT compiler vectorises this, which it may not do to a float sum. */
     private static boolean isFinite(MemorySegment values, long bytes) {
-        float sum = 0;
-        for (long at = 0; at < bytes; at += Float.BYTES) {
-            sum += 0f * values.get(FLOAT, at);
+        int carries = 0;
+        for (long i = 0, count = bytes / Float.BYTES; i < count; i++) {
+            carries |= (values.getAtIndex(BITS, i) & 0x7f80_0000) + 0x0080_0000;
         }
-        return sum == 0;
+        return carries >= 0;
     }
 
     @Override

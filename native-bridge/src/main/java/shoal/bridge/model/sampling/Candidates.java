@@ -8,6 +8,7 @@ import java.util.Arrays;
  */
 final class Candidates {
     private static final int FIRST_SORTED = 256;
+    private static final int SAMPLES = 32;
 
     private final float[] logits;
 
@@ -118,7 +119,9 @@ final class Candidates {
         int low = from;
         int high = end - 1;
         while (low < high) {
-            long pivot = median(keys[low], keys[(low + high) >>> 1], keys[high]);
+            long pivot = middle - low < (high - low) / (2 * SAMPLES)
+                    ? leastOfSamples(low, high)
+                    : median(keys[low], keys[(low + high) >>> 1], keys[high]);
             int i = low;
             int j = high;
             while (i <= j) {
@@ -142,6 +145,15 @@ final class Candidates {
                 return;
             }
         }
+    }
+
+    /** A pivot for finding few among many: nearly all keys fall on one side, so the branches are predictable and little is left. */
+    private long leastOfSamples(int low, int high) {
+        long least = keys[high];
+        for (int i = 0; i < SAMPLES; i++) {
+            least = Math.min(least, keys[low + (high - low) / SAMPLES * i]);
+        }
+        return least;
     }
 
     private static long median(long a, long b, long c) {

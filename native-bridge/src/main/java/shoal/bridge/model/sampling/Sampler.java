@@ -233,8 +233,10 @@ public final class Sampler {
 
     private Choice greedy(float[] logits, SamplingState state) {
         int best = -1;
+        float highest = Float.NEGATIVE_INFINITY;
         for (int id = 0; id < logits.length; id++) {
-            if (logits[id] != Float.NEGATIVE_INFINITY && (best < 0 || logits[id] > logits[best])) {
+            if (logits[id] > highest) {
+                highest = logits[id];
                 best = id;
             }
         }
@@ -374,11 +376,13 @@ public final class Sampler {
     /** The highest logit's id, the lowest id among equals. */
     private static int best(float[] logits) {
         int best = 0;
+        float highest = logits[0];
         for (int id = 0; id < logits.length; id++) {
             if (Float.isNaN(logits[id])) {
                 throw new IllegalArgumentException("the logit of token " + id + " is not a number");
             }
-            if (logits[id] > logits[best]) {
+            if (logits[id] > highest) {
+                highest = logits[id];
                 best = id;
             }
         }
