@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The HTTP proxies of {@code https_proxy}, {@code http_proxy}, {@code all_proxy} and {@code no_proxy}, in either case. */
+/** The HTTP and SOCKS 5 proxies of {@code https_proxy}, {@code http_proxy}, {@code all_proxy} and {@code no_proxy}, in either case. */
 final class Proxies {
     private static final String BARRED_IN_TUNNELS = "jdk.http.auth.tunneling.disabledSchemes";
 
@@ -33,8 +33,12 @@ final class Proxies {
         if (login != null && System.getProperty(BARRED_IN_TUNNELS) == null) {
             System.setProperty(BARRED_IN_TUNNELS, ""); // By default the JDK sends no Basic login with CONNECT.
         }
-        var socket = InetSocketAddress.createUnresolved(proxy.getHost(), proxy.getPort() < 0 ? 80 : proxy.getPort());
-        var connection = (HttpURLConnection) address.toURL().openConnection(new Proxy(Proxy.Type.HTTP, socket));
+        boolean socks = !"http".equalsIgnoreCase(proxy.getScheme());
+        int usualPort = socks ? 1080 : 80;
+        var socket =
+                InetSocketAddress.createUnresolved(proxy.getHost(), proxy.getPort() < 0 ? usualPort : proxy.getPort());
+        var connection = (HttpURLConnection)
+                address.toURL().openConnection(new Proxy(socks ? Proxy.Type.SOCKS : Proxy.Type.HTTP, socket));
         if (login != null) {
             String[] parts = login.split(":", 2);
             var credentials = new PasswordAuthentication(parts[0], (parts.length > 1 ? parts[1] : "").toCharArray());
@@ -58,14 +62,16 @@ final class Proxies {
         }
         try {
             URI proxy = new URI(text.contains("://") ? text : "http://" + text);
-            if ("http".equalsIgnoreCase(proxy.getScheme()) && proxy.getHost() != null) {
+            String schemes = proxy.getUserInfo() == null ? "(?i)http|socks(5h?)?" : "(?i)http";
+            if (String.valueOf(proxy.getScheme()).matches(schemes) && proxy.getHost() != null) {
                 return proxy;
             }
         } catch (URISyntaxException malformed) {
             // The message below leaves the value out, since it may hold a password.
         }
         throw new PermanentFailureException(
-                variable + " does not name an HTTP proxy. Set it to http://[USER:PASSWORD@]HOST:PORT, or unset it.");
+                variable
+                        + " names no supported proxy. Set it to http://[USER:PASSWORD@]HOST:PORT or socks5://HOST:PORT, or unset it.");
     }
 
     private boolean isExempt(URI address) {
