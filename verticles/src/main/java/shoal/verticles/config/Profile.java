@@ -185,7 +185,8 @@ public record Profile(
             int queue,
             int placedFor,
             boolean spares,
-            boolean standby) {
+            boolean standby,
+            int warmUpSeconds) {
         public ActivationType activationType() {
             return switch (activations) {
                 case "f32" -> ActivationType.F32;

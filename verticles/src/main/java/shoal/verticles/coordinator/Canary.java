@@ -5,6 +5,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import shoal.codec.command.CommandException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -17,13 +18,26 @@ final class Canary {
 
     /** Fails with the reason, or when the time is up. */
     static Future<Void> fly(Vertx vertx, Generations generations, Model model, Pipeline through, Duration patience) {
-        Promise<Void> passed = Promise.promise();
         int token = Math.max(0, model.tokenizer().beginOfText());
+        return fly(vertx, generations, model, through, patience, List.of(token), 1, () -> false);
+    }
+
+    /** The same with up to so many tokens behind a prompt. @param enough is asked after each token */
+    static Future<Void> fly(
+            Vertx vertx,
+            Generations generations,
+            Model model,
+            Pipeline through,
+            Duration patience,
+            List<Integer> prompt,
+            int tokens,
+            BooleanSupplier enough) {
+        Promise<Void> passed = Promise.promise();
         long id = generations.run(
-                model, through, List.of(token), 1, Sampling.GREEDY, 0, "canary", new Generations.Listener() {
+                model, through, prompt, tokens, Sampling.GREEDY, 0, "canary", new Generations.Listener() {
                     @Override
                     public boolean token(int sampled, float logProbability, List<TokenLogprob> top) {
-                        return false;
+                        return enough.getAsBoolean();
                     }
 
                     @Override

@@ -59,6 +59,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     private final Generations generations;
     private final Placing placing;
     private final Improving improving;
+    private final WarmUp warmUp;
     private @Nullable Pipeline pipeline;
     /** What was interrupted a moment ago: requests may wait for those who take over. */
     private @Nullable Pipeline interrupted;
@@ -104,6 +105,8 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
                 new Holdings(commands, members, loading, profile.coordinator().spares());
         improving = new Improving(vertx, members, placing, holdings, this);
         generations = new Generations(vertx, endpoint, commands, profile, this::faulty, this::slow);
+        warmUp = new WarmUp(
+                vertx, generations, Duration.ofSeconds(profile.coordinator().warmUpSeconds()));
     }
 
     /** Gets to know the nodes; another coordinator may give the work meanwhile. */
@@ -131,6 +134,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     /** These compute, as another coordinator has placed them. */
     void inherit(Model cut, List<NodeId> computing) {
         holdings.inherit(cut, computing);
+        warmUp.skip();
         needed = 1;
     }
 
@@ -480,7 +484,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     /** While answers wait, the canary goes ahead of them, and what stages that took over lack right behind it; else it goes alone. */
     private Future<Void> tryOut(Model known, Pipeline planned, Duration patience) {
         if (pipeline != null || generations.running() == 0) {
-            return Canary.fly(vertx, generations, known, planned, patience);
+            return Canary.fly(vertx, generations, known, planned, patience).compose(_ -> warmUp.once(known, planned));
         }
         trying = planned;
         return generations
