@@ -289,7 +289,7 @@ class HouseTest {
                 "codec.base",
                 "codec.gguf");
         may("bench.race", "bridge.hash", "codec.wire", "verticles.bus", "verticles.config", "verticles.identity");
-        may("bench.race", "verticles.piecefetcher", "verticles.quic", "verticles.store");
+        may("bench.race", "verticles.hub", "verticles.piecefetcher", "verticles.quic", "verticles.store");
     }
 
     private static JavaClasses house;

@@ -19,15 +19,19 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /**
- * A model opened for measuring, as {@code llama-bench} measures: random tokens, one prompt in one batch with the logits behind its
- * last token; or tokens one by one from an empty sequence, each with its logits.
+ * A model opened for measuring, as {@code llama-bench} measures: random tokens, a prompt in chunks with the logits behind their
+ * last tokens; or tokens one by one, each with its logits.
  */
 final class Engine implements AutoCloseable {
     private static final long SEED = 11;
 
+    /** Tokens of a prompt that go into one batch, here as in llama-bench and shoal generate. */
+    private static final int CHUNK = 512;
+
     private final ModelFile file;
     private final Kernels kernels;
     private final Stage stage;
+    private final SequenceMemory prefix;
     private final Arena arena = Arena.ofShared();
     private final MemorySegment logits;
     private final double loadSeconds;
@@ -38,6 +42,7 @@ final class Engine implements AutoCloseable {
         this.kernels = kernels;
         this.stage = stage;
         this.loadSeconds = loadSeconds;
+        prefix = stage.openSequence();
         logits = arena.allocate((long) stage.config().vocabulary() * Float.BYTES, 64);
     }
 
@@ -73,19 +78,26 @@ final class Engine implements AutoCloseable {
     double prefill(int tokens) {
         try (SequenceMemory sequence = stage.openSequence()) {
             long started = System.nanoTime();
-            run(sequence, 0, randomTokens(tokens));
+            fill(sequence, tokens);
             return tokens / ((System.nanoTime() - started) / 1e9);
         }
     }
 
-    /** Tokens a second, one after the other. */
-    double decode(int tokens) {
-        try (SequenceMemory sequence = stage.openSequence()) {
+    /** Tokens a second, one after the other, behind depth tokens. These are computed once and kept for the next call. */
+    double decode(int tokens, int depth) {
+        fill(prefix, depth);
+        try (SequenceMemory sequence = depth == 0 ? stage.openSequence() : prefix.fork(depth)) {
             long started = System.nanoTime();
-            for (int position = 0; position < tokens; position++) {
+            for (int position = depth; position < depth + tokens; position++) {
                 run(sequence, position, randomTokens(1));
             }
             return tokens / ((System.nanoTime() - started) / 1e9);
+        }
+    }
+
+    private void fill(SequenceMemory sequence, int length) {
+        while (sequence.length() < length) {
+            run(sequence, sequence.length(), randomTokens(Math.min(CHUNK, length - sequence.length())));
         }
     }
 
@@ -110,6 +122,7 @@ final class Engine implements AutoCloseable {
 
     @Override
     public void close() {
+        prefix.close();
         stage.close();
         kernels.close();
         file.close();

@@ -4,10 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -18,51 +15,55 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
-import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.arch.Architectures;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.TensorInfo;
+import shoal.verticles.cli.Models;
 import shoal.verticles.cli.Relaunch;
+import shoal.verticles.hub.HubUnavailableException;
 
 /** The inference engine beside others, on the same file, with the same threads, taking turns. */
 @Command(
         name = "engine",
         description = "Prompt and generation speed beside llama-bench binaries, on the same file, taking turns.")
 public final class EngineCommand extends BenchCommand {
-    private static final int CONTEXT = 4_096;
     private static final long OWN_MEMORY = 300_000_000;
-    private static final String LLAMA_CPP = "llama.cpp";
-    private static final List<FileType> FOUR_BITS =
-            List.of(FileType.Q4_0, FileType.Q4_1, FileType.Q4_K_M, FileType.Q4_K_S, FileType.IQ4_NL, FileType.IQ4_XS);
+    private static final String PUBLISHED = "hf.co/HuggingFaceTB/SmolLM2-135M-Instruct";
+    private static final List<String> SHAPES = List.of("gemma3-1b", "qwen3-0.6b", "qwen2-0.5b", "llama-1b");
+    private static final List<String> TYPES = List.of("Q8_0", "Q4_K_M");
+    private static final List<String> PUBLISHED_TYPES = List.of("Q8_0", "Q4_K_M", "BF16");
+    private static final int PUBLISHED_DEPTH = 6_000;
 
-    @Option(names = "--model", paramLabel = "FILE", description = "A GGUF file instead of random ones.")
-    private @Nullable Path model;
+    @Option(
+            names = "--model",
+            paramLabel = "MODEL",
+            description = "A file, folder or hub name instead of the default set; may be repeated.")
+    private List<String> models = new ArrayList<>();
 
     @Option(
             names = "--like",
-            defaultValue = "llama-1b",
+            split = ",",
             paramLabel = "NAME",
-            description =
-                    "Whose measures random models have, as make-model --list has them (default: ${DEFAULT-VALUE}).")
-    @SuppressWarnings("NullAway.Init")
-    private String like;
+            description = "Shapes of random models, from make-model --list, instead of the default set:"
+                    + " SmolLM2-135M-Instruct from the hub, gemma3-1b, qwen3-0.6b, qwen2-0.5b and llama-1b.")
+    private List<String> like = new ArrayList<>();
 
     @Option(
             names = "--types",
             split = ",",
-            defaultValue = "Q8_0,Q4_0,Q4_K_M",
             paramLabel = "TYPE",
-            description = "Of random models (default: ${DEFAULT-VALUE}).")
-    @SuppressWarnings("NullAway.Init")
-    private List<String> types;
+            description = "Of the set or of --like (default: Q8_0,Q4_K_M; SmolLM2 also BF16).")
+    private List<String> types = new ArrayList<>();
+
+    @Option(
+            names = "--depth",
+            paramLabel = "N",
+            description = "Also time generation behind so many tokens (default: " + PUBLISHED_DEPTH
+                    + " for SmolLM2 in the default set, else 0).")
+    private @Nullable Integer depth;
 
     @Option(
             names = "--peer",
             paramLabel = "[NAME=]PATH",
             description = "A llama-bench binary: llama.cpp's, ik_llama.cpp's, or one that takes the same options."
-                    + " The Vector API alone is compared with the one named " + LLAMA_CPP + ".")
+                    + " The Vector API alone is compared with the one named " + EngineRace.LLAMA_CPP + ".")
     private List<String> peers = new ArrayList<>();
 
     @Option(names = "--peer-option", paramLabel = "TEXT", description = "One more option for all peers.")
@@ -71,7 +72,7 @@ public final class EngineCommand extends BenchCommand {
     @Option(
             names = "--threads",
             split = ",",
-            defaultValue = "1,2",
+            defaultValue = "2",
             paramLabel = "N",
             description = "Computing threads, one run for each (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
@@ -80,7 +81,7 @@ public final class EngineCommand extends BenchCommand {
     @Option(
             names = "--kernels",
             split = ",",
-            defaultValue = "auto,vector",
+            defaultValue = "auto",
             paramLabel = "NAME",
             description = "Shoal's kernels, one row for each (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
@@ -116,24 +117,22 @@ public final class EngineCommand extends BenchCommand {
     @Option(names = "--no-memory", description = "Leave out the memory that shoal generate takes.")
     private boolean noMemory;
 
-    /** What one contestant did, round by round. */
-    private record Runs(List<Double> prefill, List<Double> decode) {
-        Runs() {
-            this(new ArrayList<>(), new ArrayList<>());
-        }
-    }
+    /** A model, and the depth at which it is timed unless --depth says another. */
+    private record Entry(RacedModel model, int depth) {}
 
     @Override
     protected Report measure() throws IOException, InterruptedException {
-        if (prompt < 1 || prompt > CONTEXT || generate < 1 || generate > CONTEXT || rounds < 1) {
+        if (prompt < 1 || generate < 1 || rounds < 1) {
             throw new IllegalArgumentException("--prompt is " + prompt + ", --generate is " + generate
-                    + ", --rounds is " + rounds + "; allowed are 1.." + CONTEXT + " tokens and 1 round or more.");
+                    + ", --rounds is " + rounds + "; each must be 1 or more.");
+        }
+        if (depth != null && depth < 0) {
+            throw new IllegalArgumentException("--depth is " + depth + "; it must be 0 or more.");
         }
         var rivals = new ArrayList<LlamaBench>();
         for (String peer : peers) {
             rivals.add(LlamaBench.parse(peer, peerOptions));
         }
-        Map<String, Path> models = models();
         progress("measuring the memory …");
         var report = new Report("engine", Machine.measured())
                 .setting("prompt", prompt)
@@ -141,204 +140,72 @@ public final class EngineCommand extends BenchCommand {
                 .setting("rounds", rounds)
                 .setting(
                         "warm-up",
-                        "two prompts and twice " + generate + " tokens before Shoal's first round; each peer's own");
-        for (Map.Entry<String, Path> each : models.entrySet()) {
+                        "two prompts and some seconds of tokens before Shoal's first round; each peer's own");
+        List<Entry> entries = entries(report);
+        entries.forEach(entry -> requireContext(entry.model()));
+        var race = new EngineRace(
+                new EngineRace.Settings(kernels, rivals, prompt, generate, rounds), report, EngineCommand::progress);
+        for (Entry entry : entries) {
+            int behind = depthOf(entry, report);
             for (int count : threads) {
-                race(report, each.getKey(), each.getValue(), count, rivals);
+                race.run(entry.model(), count, behind);
             }
             if (!noMemory) {
-                memory(report, each.getKey(), each.getValue());
+                memory(report, entry.model().name(), entry.model().file());
             }
         }
+        race.summarise();
         return report;
     }
 
-    private Map<String, Path> models() throws IOException {
-        var models = new LinkedHashMap<String, Path>();
-        Path named = model;
-        if (named != null) {
-            models.put(String.valueOf(named.getFileName()), named);
-            return models;
+    private void requireContext(RacedModel model) {
+        if (Math.max(prompt, generate) > model.contextLength()) {
+            throw new IllegalArgumentException(model.name() + " has a context of " + model.contextLength()
+                    + " tokens. Lower --prompt and --generate to that, or name another model.");
         }
-        Recipe recipe = Recipe.of(like);
-        Path folder = cache == null ? Path.of(System.getProperty("shoal.home", "."), ".shoal", "bench") : cache;
-        Files.createDirectories(folder);
-        for (String name : types) {
-            FileType type = FileType.of(name);
-            Path file = folder.resolve(like + "-" + type + ".gguf");
-            if (!Files.exists(file)) {
-                progress("making " + file + " …");
-                RandomModel.write(recipe, type, false, 1, file, _ -> {});
-            }
-            models.put(type.name(), file);
-        }
-        return models;
     }
 
-    private void race(Report report, String name, Path file, int count, List<LlamaBench> rivals)
-            throws IOException, InterruptedException {
-        var ours = new LinkedHashMap<String, ShoalSide>();
-        var runs = new LinkedHashMap<String, Runs>();
-        var crashed = new LinkedHashMap<String, String>();
-        try {
-            for (String each : kernels) {
-                ShoalSide side = ShoalSide.start(file, each, count, Math.max(prompt, generate));
-                String contestant = "shoal " + side.kernels();
-                if (ours.containsKey(contestant)) {
-                    side.close(); // auto is one of the others
-                    continue;
+    private int depthOf(Entry entry, Report report) {
+        int wanted = Objects.requireNonNullElse(depth, entry.depth());
+        RacedModel model = entry.model();
+        if (wanted > model.contextLength() - generate) {
+            report.note(model.name() + " is not timed behind " + wanted + " tokens: its context has "
+                    + model.contextLength());
+            return 0;
+        }
+        if (wanted > 0) {
+            report.setting("depth", wanted);
+        }
+        return wanted;
+    }
+
+    private List<Entry> entries(Report report) throws IOException {
+        var entries = new ArrayList<Entry>();
+        boolean defaultSet = models.isEmpty() && like.isEmpty();
+        if (defaultSet) {
+            try {
+                for (String type : types.isEmpty() ? PUBLISHED_TYPES : types) {
+                    entries.add(new Entry(
+                            RacedModel.of("SmolLM2-135M " + type, Models.resolve(PUBLISHED + ":" + type)),
+                            PUBLISHED_DEPTH));
                 }
-                ours.put(contestant, side);
-                runs.put(contestant, new Runs());
-                progress(name + ", " + count + " threads: " + contestant + " warms up …");
-                side.ask("prefill " + prompt);
-                side.ask("prefill " + prompt);
-                side.ask("decode " + generate);
-                side.ask("decode " + generate);
-            }
-            rivals.forEach(rival -> runs.put(rival.name(), new Runs()));
-            for (int round = 0; round < rounds; round++) {
-                progress(name + ", " + count + " threads: round " + (round + 1) + " of " + rounds + " …");
-                for (Map.Entry<String, ShoalSide> side : ours.entrySet()) {
-                    Runs of = of(runs, side.getKey());
-                    of.prefill.add(side.getValue().ask("prefill " + prompt));
-                    of.decode.add(side.getValue().ask("decode " + generate));
-                }
-                for (LlamaBench rival : rivals) {
-                    Runs of = of(runs, rival.name());
-                    try {
-                        LlamaBench.Rates rates = rival.run(file, count, prompt, generate);
-                        of.prefill.add(rates.prefill());
-                        of.decode.add(rates.decode());
-                    } catch (IOException failure) {
-                        crashed.put(rival.name(), String.valueOf(failure.getMessage()));
-                        of.prefill.add(Double.NaN);
-                        of.decode.add(Double.NaN);
-                    }
-                }
-            }
-            tell(report, name, file, count, ours, runs);
-            report.setting(
-                    name + ", " + count + " threads: share of the file in pages of 2 MiB",
-                    ours.values().iterator().next().ask("large-pages"));
-        } finally {
-            ours.values().forEach(ShoalSide::close);
-        }
-        crashed.forEach((rival, why) -> report.note(name + ", " + count + " threads: " + rival + " failed: " + why));
-    }
-
-    private void tell(
-            Report report, String name, Path file, int count, Map<String, ShoalSide> ours, Map<String, Runs> runs)
-            throws IOException {
-        double bandwidth = report.machine().readBytesPerSecond(count);
-        double bytesPerToken = bytesPerToken(file);
-        runs.forEach((contestant, of) -> {
-            ShoalSide side = ours.get(contestant);
-            double decode = median(of.decode);
-            if (side == null) {
-                report.row(
-                        "model", name,
-                        "threads", count,
-                        "engine", contestant,
-                        "prompt tokens/s", median(of.prefill),
-                        "generated tokens/s", decode,
-                        "of read bandwidth", decode * bytesPerToken / bandwidth);
-            } else {
-                report.row(
-                        "model", name,
-                        "threads", count,
-                        "engine", contestant,
-                        "prompt tokens/s", median(of.prefill),
-                        "generated tokens/s", decode,
-                        "of read bandwidth", decode * bytesPerToken / bandwidth,
-                        "load s", side.loadSeconds());
-            }
-        });
-        boolean fourBits = hasFourBits(file);
-        String first = ours.keySet().iterator().next();
-        var rivals = new LinkedHashMap<>(runs);
-        rivals.keySet().removeAll(ours.keySet());
-        for (String contestant : ours.keySet()) {
-            Runs of = of(runs, contestant);
-            boolean fast = !contestant.contains("vector");
-            Runs equal = rivals.get(LLAMA_CPP); // the Vector API alone is to keep up with this one, not to win
-            boolean all = fast || equal == null;
-            Collection<Runs> others = all ? rivals.values() : List.of(equal);
-            String what = name + ", " + count + " threads, " + contestant + " over "
-                    + (all ? "the fastest peer: " : LLAMA_CPP + ": ");
-            double prefill =
-                    ratio(of.prefill, others.stream().map(Runs::prefill).toList());
-            double decode = ratio(of.decode, others.stream().map(Runs::decode).toList());
-            if (!Double.isNaN(prefill)) {
-                report.ratio(what + "prompt", prefill, fast ? 1.5 : 1.0);
-            }
-            if (!Double.isNaN(decode)) {
-                report.ratio(what + "generation", decode, fast ? (fourBits ? 1.1 : 1.3) : 1.0);
+            } catch (HubUnavailableException offline) {
+                report.note("the published model is left out: " + offline.getMessage());
             }
         }
-        report.ratio(
-                name + ", " + count + " threads, " + first + ": share of read bandwidth in generation",
-                median(of(runs, first).decode) * bytesPerToken / bandwidth,
-                fourBits ? 0.6 : 0.8);
-    }
-
-    private static Runs of(Map<String, Runs> runs, String contestant) {
-        return Objects.requireNonNull(runs.get(contestant), contestant);
-    }
-
-    /** Median over rounds of ours over the fastest of the others in the same round. */
-    static double ratio(List<Double> ours, List<List<Double>> others) {
-        var ratios = new ArrayList<Double>();
-        for (int round = 0; round < ours.size(); round++) {
-            int at = round;
-            double fastest = others.stream()
-                    .mapToDouble(each -> each.get(at))
-                    .filter(Double::isFinite)
-                    .max()
-                    .orElse(Double.NaN);
-            ratios.add(ours.get(round) / fastest);
+        for (String name : models) {
+            Path file = Models.resolve(name);
+            entries.add(new Entry(RacedModel.of(String.valueOf(file.getFileName()), file), 0));
         }
-        return median(ratios);
-    }
-
-    /** Of those that are numbers; NaN if none is. */
-    static double median(List<Double> values) {
-        double[] sorted = values.stream()
-                .mapToDouble(Double::doubleValue)
-                .filter(Double::isFinite)
-                .sorted()
-                .toArray();
-        int middle = sorted.length / 2;
-        return sorted.length == 0
-                ? Double.NaN
-                : sorted.length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
-    }
-
-    /** Whether most of its matrices have four bits, as the file says itself. */
-    private static boolean hasFourBits(Path file) throws IOException {
-        try (ModelFile opened = ModelFile.open(file)) {
-            int type = opened.header().intValue("general.file_type", -1);
-            return FOUR_BITS.stream().anyMatch(each -> each.id() == type);
-        }
-    }
-
-    /** The bytes of weights that one token must see: all but the embedding's other rows, and the experts not chosen. */
-    private static double bytesPerToken(Path file) throws IOException {
-        try (ModelFile opened = ModelFile.open(file)) {
-            Gguf header = opened.header();
-            var config = Architectures.config(header);
-            double bytes = 0;
-            for (TensorInfo tensor : header.tensors()) {
-                if (tensor.name().equals("token_embd.weight") && header.tensor("output.weight") != null) {
-                    continue;
-                }
-                boolean expert = tensor.name().contains("_exps.");
-                bytes += expert
-                        ? (double) tensor.sizeBytes() * config.expertsUsed() / config.experts()
-                        : tensor.sizeBytes();
+        List<String> shapes = defaultSet ? SHAPES : like;
+        for (String shape : shapes) {
+            for (String name : types.isEmpty() ? TYPES : types) {
+                FileType type = FileType.of(name);
+                Path file = RandomModels.get(cache, shape, type, EngineCommand::progress);
+                entries.add(new Entry(RacedModel.of(shapes.size() == 1 ? type.name() : shape + " " + type, file), 0));
             }
-            return bytes;
         }
+        return entries;
     }
 
     /** Runs {@code shoal generate} once and watches how much it holds. */

@@ -21,8 +21,11 @@ import tools.jackson.databind.json.JsonMapper;
 record LlamaBench(String name, Path program, List<String> extra) {
     private static final long MAX_MINUTES = 30;
 
-    /** Tokens a second; NaN where the program did not say. */
-    record Rates(double prefill, double decode) {}
+    /** The depth of a program that prints none, and so has no option {@code -d}. */
+    static final int NO_DEPTH = -1;
+
+    /** Tokens a second, NaN where the program did not say; and behind how many tokens it generated. */
+    record Rates(double prefill, double decode, int depth) {}
 
     /** {@code NAME=PATH}, or a path alone. @throws IOException if there is no such program */
     static LlamaBench parse(String text, List<String> extra) throws IOException {
@@ -36,7 +39,7 @@ record LlamaBench(String name, Path program, List<String> extra) {
     }
 
     /** One run. @throws IOException in one line if it crashes or says nothing useful */
-    Rates run(Path model, int threads, int prompt, int generate) throws IOException, InterruptedException {
+    Rates run(Path model, int threads, int prompt, int generate, int depth) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(
                 program.toString(),
                 "-m",
@@ -51,6 +54,9 @@ record LlamaBench(String name, Path program, List<String> extra) {
                 "1",
                 "-o",
                 "json"));
+        if (depth > 0) {
+            command.addAll(List.of("-d", String.valueOf(depth)));
+        }
         command.addAll(extra);
         Path errors = Files.createTempFile("shoal-peer-", ".log");
         Process process = new ProcessBuilder(command)
@@ -65,7 +71,13 @@ record LlamaBench(String name, Path program, List<String> extra) {
                 throw new IOException(name + " ended with " + (process.isAlive() ? "no end" : "" + process.exitValue())
                         + ": " + lastLine(errors));
             }
-            return parse(out);
+            Rates rates = parse(out);
+            if ((prompt > 0 && !(rates.prefill() > 0))
+                    || !(rates.decode() > 0)
+                    || Math.max(0, rates.depth()) != depth) {
+                throw new IOException(name + " printed no rate for what it was asked to do");
+            }
+            return rates;
         } catch (JacksonException notJson) {
             throw new IOException(name + " printed no JSON: " + lastLine(errors), notJson);
         } finally {
@@ -83,6 +95,7 @@ record LlamaBench(String name, Path program, List<String> extra) {
         }
         double prefill = Double.NaN;
         double decode = Double.NaN;
+        int depth = NO_DEPTH;
         for (JsonNode test : JsonMapper.shared().readTree(text.substring(from, to + 1))) {
             double rate = test.path("avg_ts").asDouble(Double.NaN);
             int prompt = test.path("n_prompt").asInt(0);
@@ -91,9 +104,10 @@ record LlamaBench(String name, Path program, List<String> extra) {
                 prefill = rate;
             } else if (generated > 0 && prompt == 0) {
                 decode = rate;
+                depth = test.path("n_depth").asInt(NO_DEPTH);
             }
         }
-        return new Rates(prefill, decode);
+        return new Rates(prefill, decode, depth);
     }
 
     private static String lastLine(Path log) throws IOException {

@@ -160,7 +160,7 @@ public final class TransferCommand extends BenchCommand {
                     if (rival instanceof Rivals.Shoal || rival instanceof HttpsSides.Side) {
                         report.fail(line);
                     } else {
-                        report.note(line);
+                        report.rivalFailed(line);
                     }
                 } finally {
                     delete(work.resolve("side"));

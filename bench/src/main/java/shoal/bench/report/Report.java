@@ -2,9 +2,11 @@ package shoal.bench.report;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -19,8 +21,9 @@ public final class Report {
     private final Map<String, Object> settings = new LinkedHashMap<>();
     private final List<Map<String, Object>> rows = new ArrayList<>();
     private final List<Ratio> ratios = new ArrayList<>();
-    private final List<String> notes = new ArrayList<>();
+    private final Set<String> notes = new LinkedHashSet<>();
     private boolean failed;
+    private boolean rivalFailed;
 
     /**
      * Ours over theirs: above 1, we are faster.
@@ -62,7 +65,7 @@ public final class Report {
         return this;
     }
 
-    /** A sentence that the reader needs, such as a peer that crashed. */
+    /** A sentence that the reader needs; it stands once, however often it is noted. */
     public Report note(String sentence) {
         notes.add(sentence);
         return this;
@@ -71,6 +74,12 @@ public final class Report {
     /** The work itself went wrong, such as an answer that is not the right one: the command's exit code says so. */
     public Report fail(String sentence) {
         failed = true;
+        return note(sentence);
+    }
+
+    /** A rival gave no figure. It may have been the fastest, so no aim of this run is called reached. */
+    public Report rivalFailed(String sentence) {
+        rivalFailed = true;
         return note(sentence);
     }
 
@@ -93,6 +102,7 @@ public final class Report {
         json.put("ratios", ratios);
         json.put("notes", notes);
         json.put("failed", failed);
+        json.put("rivalFailed", rivalFailed);
         return JsonMapper.shared().writeValueAsString(json);
     }
 
@@ -110,8 +120,9 @@ public final class Report {
             text.append("\n");
         }
         text.append("\n").append(table());
+        int width = ratios.stream().mapToInt(ratio -> ratio.what().length()).reduce(72, Math::max);
         for (Ratio ratio : ratios) {
-            text.append(String.format(Locale.ROOT, "%-72s %6.2f ×", ratio.what(), ratio.value()));
+            text.append(String.format(Locale.ROOT, "%-" + width + "s %6.2f ×", ratio.what(), ratio.value()));
             Double target = ratio.target();
             if (target != null) {
                 text.append(String.format(Locale.ROOT, "  (aim %.2f: %s)", target, verdict(ratio.value(), target)));
@@ -124,8 +135,11 @@ public final class Report {
         return text.toString();
     }
 
-    private static String verdict(double value, double target) {
-        return value >= target ? "reached" : "not reached";
+    private String verdict(double value, double target) {
+        if (!(value >= target)) {
+            return "not reached";
+        }
+        return rivalFailed ? "undecided, a rival failed" : "reached";
     }
 
     private String table() {

@@ -4,6 +4,9 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -65,6 +68,14 @@ final class Client implements AutoCloseable {
                     : (tokenNanos.length - 1) * 1e9 / (tokenNanos[tokenNanos.length - 1] - tokenNanos[0]);
         }
 
+        /** Tokens a second of answers that ran at once, from the first token of any to the last. */
+        static double rateTogether(List<Answer> answers) {
+            var times = answers.stream()
+                    .flatMapToLong(answer -> Arrays.stream(answer.tokenNanos))
+                    .summaryStatistics();
+            return (times.getCount() - answers.size()) * 1e9 / (times.getMax() - times.getMin());
+        }
+
         /** The gap in the middle of all gaps between tokens, in milliseconds. */
         double medianGapMillis() {
             if (tokenNanos.length < 2) {
@@ -87,15 +98,19 @@ final class Client implements AutoCloseable {
                 .put("temperature", 0)
                 .put("stream", true);
         body.putObject("stream_options").put("include_usage", true);
-        var request = HttpRequest.newBuilder(URI.create(base + "/completions"))
-                .timeout(PATIENCE)
-                .header("Content-Type", "application/json")
-                .POST(HttpRequest.BodyPublishers.ofString(JSON.writeValueAsString(body)))
-                .build();
+        // A blocking connection takes less from the swarm's cores than HttpClient, which hands each token through three
+        // threads.
+        var request =
+                (HttpURLConnection) URI.create(base + "/completions").toURL().openConnection(Proxy.NO_PROXY);
+        request.setReadTimeout((int) PATIENCE.toMillis());
+        request.setRequestProperty("Content-Type", "application/json");
+        request.setDoOutput(true);
         long asked = System.nanoTime();
-        HttpResponse<InputStream> answer = http.send(request, HttpResponse.BodyHandlers.ofInputStream());
-        if (answer.statusCode() != 200) {
-            try (InputStream in = answer.body()) {
+        try (OutputStream out = request.getOutputStream()) {
+            out.write(JSON.writeValueAsBytes(body));
+        }
+        if (request.getResponseCode() != 200) {
+            try (InputStream in = request.getErrorStream()) {
                 throw new IOException("the swarm says " + new String(in.readAllBytes(), StandardCharsets.UTF_8));
             }
         }
@@ -106,7 +121,7 @@ final class Client implements AutoCloseable {
         int generated = 0;
         int recoveries = 0;
         String error = "";
-        try (var lines = new BufferedReader(new InputStreamReader(answer.body(), StandardCharsets.UTF_8))) {
+        try (var lines = new BufferedReader(new InputStreamReader(request.getInputStream(), StandardCharsets.UTF_8))) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 if (!line.startsWith("data: {")) {
                     continue;

@@ -1,29 +1,32 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import shoal.bench.race.RandomModels;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
+import shoal.verticles.cli.Models;
 
 /** {@code ./shoal bench serving}: what a swarm of processes on this machine does beside one process, and when stages die. */
 @Command(
         name = "serving",
         description = "A swarm of processes on loopback: beside one process, with many users, and with stages killed.")
 public final class ServingCommand extends BenchCommand {
-    private static final Set<String> PARTS = Set.of("hop", "decode", "prefill", "users", "kill", "peers", "rpc");
+    private static final Set<String> PARTS =
+            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "rpc");
 
-    @Option(names = "--model", paramLabel = "FILE", description = "A GGUF model; else one of random weights is made.")
-    private @Nullable Path model;
+    @Option(
+            names = "--model",
+            paramLabel = "MODEL",
+            description = "A file, folder or hub name; else one of random weights is made.")
+    private @Nullable String model;
 
     @Option(
             names = "--like",
@@ -44,11 +47,11 @@ public final class ServingCommand extends BenchCommand {
     @Option(
             names = "--parts",
             split = ",",
-            defaultValue = "hop,decode,prefill,users,kill,peers",
+            defaultValue = "shipped,hop,decode,prefill,users,kill,peers",
             paramLabel = "PART",
-            description =
-                    "What to measure: hop, decode, prefill, users, kill (a spare takes over), peers (weights come from peers), "
-                            + "rpc (needs --peer) (default: ${DEFAULT-VALUE}).")
+            description = "What to measure: shipped (all cores, from the first answer on), "
+                    + "hop, decode, prefill, users, kill (a spare takes over), peers (weights come from peers), "
+                    + "rpc (needs --peer) (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private List<String> parts;
 
@@ -140,7 +143,11 @@ public final class ServingCommand extends BenchCommand {
             long seed,
             int threads,
             String kernels,
-            @Nullable Path logs) {}
+            @Nullable Path logs) {
+        Settings withThreads(int count) {
+            return new Settings(model, tokens, prompt, rounds, kills, streams, spares, seed, count, kernels, logs);
+        }
+    }
 
     @Override
     protected Report measure() throws IOException, InterruptedException {
@@ -166,6 +173,9 @@ public final class ServingCommand extends BenchCommand {
                 .setting("threads of each process", threads)
                 .setting("tokens", tokens)
                 .setting("rounds", rounds);
+        if (parts.contains("shipped")) {
+            new AsShipped(settings, report, ServingCommand::progress).measure();
+        }
         if (parts.contains("hop")) {
             new Hops(settings, report, ServingCommand::progress).measure();
         }
@@ -185,21 +195,8 @@ public final class ServingCommand extends BenchCommand {
     }
 
     private Path model() throws IOException {
-        Path named = model;
-        if (named != null) {
-            if (!Files.isRegularFile(named)) {
-                throw new IOException(named + " is no file.");
-            }
-            return named;
-        }
-        Path folder = cache == null ? Path.of(System.getProperty("shoal.home", "."), ".shoal", "bench") : cache;
-        Files.createDirectories(folder);
-        FileType weights = FileType.of(type);
-        Path file = folder.resolve(like + "-" + weights + ".gguf");
-        if (!Files.exists(file)) {
-            progress("making " + file + " …");
-            RandomModel.write(Recipe.of(like), weights, false, 1, file, _ -> {});
-        }
-        return file;
+        return model != null
+                ? Models.resolve(model)
+                : RandomModels.get(cache, like, FileType.of(type), ServingCommand::progress);
     }
 }

@@ -171,15 +171,7 @@ final class Throughput {
             var together = new Together(swarm, client, settings.tokens());
             List<Client.Answer> all = client.askAll(prompts(), settings.tokens(), together::heard);
             all.forEach(this::checked);
-            long first =
-                    all.stream().mapToLong(each -> each.tokenNanos()[0]).min().orElseThrow();
-            long last = all.stream()
-                    .mapToLong(each -> each.tokenNanos()[each.tokenNanos().length - 1])
-                    .max()
-                    .orElseThrow();
-            long tokens =
-                    all.stream().mapToLong(each -> each.tokenNanos().length).sum();
-            double rate = (tokens - USERS) * 1e9 / (last - first);
+            double rate = Client.Answer.rateTogether(all);
             one.add(single.rate());
             many.add(rate);
             ratios.add(rate / single.rate());

@@ -14,6 +14,8 @@ import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import shoal.bench.report.Machine;
+import shoal.bench.report.Report;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -29,10 +31,10 @@ class EngineCommandTest {
                 [ {"n_prompt": 512, "n_gen": 0, "n_depth": 0, "avg_ts": 51.25, "samples_ts": [ 51.25 ]},
                   {"n_prompt": 0, "n_gen": 64, "n_depth": 0, "avg_ts": 7.5, "samples_ts": [ 7.5 ]} ]
                 """;
-        assertEquals(new LlamaBench.Rates(51.25, 7.5), LlamaBench.parse(theirs));
-        assertEquals(new LlamaBench.Rates(51.25, 7.5), LlamaBench.parse("warming up\n" + theirs + "build: 1234\n"));
+        assertEquals(new LlamaBench.Rates(51.25, 7.5, 0), LlamaBench.parse(theirs));
+        assertEquals(new LlamaBench.Rates(51.25, 7.5, 0), LlamaBench.parse("warming up\n" + theirs + "build: 1234\n"));
         assertEquals(
-                new LlamaBench.Rates(Double.NaN, 7.5),
+                new LlamaBench.Rates(Double.NaN, 7.5, LlamaBench.NO_DEPTH),
                 LlamaBench.parse("[{\"n_prompt\":0,\"n_gen\":8,\"avg_ts\":7.5}]"));
         assertThrows(IOException.class, () -> LlamaBench.parse("error: no model"));
     }
@@ -40,11 +42,10 @@ class EngineCommandTest {
     @Test
     void ratiosAreMediansOfPairsInOneRound() {
         assertEquals(
-                2,
-                EngineCommand.ratio(List.of(4.0, 9.0, 2.0), List.of(List.of(2.0, 3.0, 1.0), List.of(1.0, 1.0, 1.0))));
-        assertEquals(4, EngineCommand.ratio(List.of(4.0), List.of(List.of(Double.NaN), List.of(1.0))));
-        assertTrue(Double.isNaN(EngineCommand.ratio(List.of(4.0), List.of())));
-        assertEquals(2.5, EngineCommand.median(List.of(1.0, 4.0, 2.0, 3.0)));
+                2, EngineRace.ratio(List.of(4.0, 9.0, 2.0), List.of(List.of(2.0, 3.0, 1.0), List.of(1.0, 1.0, 1.0))));
+        assertEquals(4, EngineRace.ratio(List.of(4.0), List.of(List.of(Double.NaN), List.of(1.0))));
+        assertTrue(Double.isNaN(EngineRace.ratio(List.of(4.0), List.of())));
+        assertEquals(2.5, EngineRace.median(List.of(1.0, 4.0, 2.0, 3.0)));
     }
 
     @Test
@@ -68,6 +69,7 @@ class EngineCommandTest {
         assertTrue(json.get("rows").get(0).get("generated tokens/s").asDouble() > 0);
         assertEquals(5, json.get("ratios").size(), json.toString());
         assertTrue(json.get("notes").get(0).asString().contains("bad failed: bad ended with 3: boom"), json.toString());
+        assertTrue(json.get("rivalFailed").asBoolean());
 
         Path better = script(
                 "better",
@@ -83,6 +85,43 @@ class EngineCommandTest {
                 .get(0);
         assertTrue(prompts.get("what").asString().endsWith("over llama.cpp: prompt"), prompts.toString());
         assertTrue(prompts.get("value").asDouble() > 1e-3, "not over the faster one: " + prompts);
+    }
+
+    @Test
+    @DisabledOnOs(OS.WINDOWS)
+    void timesAtDepthOnlyThePeersThatWentThere() throws Exception {
+        String prints = "echo '[{\"n_prompt\":8,\"avg_ts\":1},{\"n_gen\":4,%s\"avg_ts\":%d}]'";
+        String shallow = prints.formatted("\"n_depth\":0,", 10);
+        Path deep = script(
+                "deep",
+                "case \"$*\" in *'-d 40'*) " + prints.formatted("\"n_depth\":40,", 7) + ";; *) " + shallow + ";; esac");
+        Path file = folder.resolve("report.json");
+        String options =
+                "--like llama-tiny,gemma3-tiny --types Q8_0 --prompt 8 --generate 4 --depth 40 --rounds 1 --no-memory"
+                        + " --cache " + folder + " --report " + file + " --peer deep=" + deep
+                        + " --peer old=" + script("old", prints.formatted("", 10)) + " --peer deaf="
+                        + script("deaf", shallow);
+        assertEquals(0, new CommandLine(new EngineCommand()).execute(options.split(" ")));
+        JsonNode json = JsonMapper.shared().readTree(Files.readString(file));
+        JsonNode rows = json.get("rows");
+        assertEquals("gemma3-tiny Q8_0", rows.get(4).get("model").asString());
+        assertEquals(
+                rows.get(0).get("at depth").asDouble() / 7,
+                json.get("ratios").get(2).get("value").asDouble(),
+                1e-6);
+        String notes = json.get("notes").toString();
+        for (String note : List.of("old prints no n_depth", "deaf failed", "generation at depth in 2 race(s): ")) {
+            assertTrue(notes.contains(note), notes);
+        }
+    }
+
+    @Test
+    void callsNoAimReachedOnceARivalFailed() {
+        var report =
+                new Report("engine", Machine.described()).ratio("high", 2, 1.5).ratio("low", 1, 1.5);
+        assertTrue(report.toText().contains(": reached"));
+        String text = report.rivalFailed("one crashed").toText();
+        assertTrue(!text.contains(": reached") && text.contains("undecided") && text.contains("not reached"), text);
     }
 
     @Test

@@ -66,6 +66,6 @@ class ServingCommandTest {
         var command = new ServingCommand();
         new CommandLine(command)
                 .parseArgs("--model", folder.toString() + "/none.gguf", "--parts", "rpc", "--peer", folder.toString());
-        assertTrue(assertThrows(IOException.class, command::call).getMessage().contains("is no file"));
+        assertTrue(assertThrows(IOException.class, command::call).getMessage().contains("none.gguf does not exist"));
     }
 }

@@ -1,0 +1,226 @@
+package shoal.bench.race;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.DoubleSummaryStatistics;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Consumer;
+import shoal.bench.report.Report;
+
+/** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
+final class EngineRace {
+    static final String LLAMA_CPP = "llama.cpp";
+
+    /** A small model generates its tokens before the JIT compiler is done, so the warm-up goes by time. */
+    private static final long WARM_UP_NANOS = 4_000_000_000L;
+
+    private static final int MOST_WARM_UPS = 20;
+
+    /** What all races of a run share; prompt and generate count tokens. */
+    record Settings(List<String> kernels, List<LlamaBench> rivals, int prompt, int generate, int rounds) {}
+
+    /** What is timed, with the aim for quantised weights on native kernels. */
+    private enum Phase {
+        PROMPT("prompt", 1.5),
+        GENERATION("generation", 1.15),
+        DEEP("generation at depth", 1.15);
+
+        private final String label;
+        private final double aim;
+
+        Phase(String label, double aim) {
+            this.label = label;
+            this.aim = aim;
+        }
+    }
+
+    /** One contestant's tokens a second, round by round; NaN where there is no figure. */
+    private record Runs(List<Double> prompt, List<Double> generation, List<Double> deep) {
+        Runs() {
+            this(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+        }
+
+        void add(double promptRate, double generationRate, double deepRate) {
+            prompt.add(promptRate);
+            generation.add(generationRate);
+            deep.add(deepRate);
+        }
+
+        List<Double> of(Phase phase) {
+            return switch (phase) {
+                case PROMPT -> prompt;
+                case GENERATION -> generation;
+                case DEEP -> deep;
+            };
+        }
+    }
+
+    private final Settings settings;
+    private final Report report;
+    private final Consumer<String> progress;
+    private final Map<Phase, DoubleSummaryStatistics> ranges = new EnumMap<>(Phase.class);
+
+    EngineRace(Settings settings, Report report, Consumer<String> progress) {
+        this.settings = settings;
+        this.report = report;
+        this.progress = progress;
+    }
+
+    /** @param depth generation is also timed behind so many tokens; 0 leaves that out */
+    void run(RacedModel model, int threads, int depth) throws IOException, InterruptedException {
+        String race = model.name() + ", " + threads + " threads";
+        var ours = new LinkedHashMap<ShoalSide, Runs>();
+        var theirs = new LinkedHashMap<String, Runs>();
+        try {
+            for (String kernels : settings.kernels()) {
+                ShoalSide side = ShoalSide.start(
+                        model.file(), kernels, threads, Math.max(settings.prompt(), depth + settings.generate()));
+                if (ours.keySet().stream().anyMatch(other -> other.kernels().equals(side.kernels()))) {
+                    side.close(); // auto is one of the others
+                    continue;
+                }
+                ours.put(side, new Runs());
+                progress.accept(race + ": shoal " + side.kernels() + " warms up …");
+                warmUp(side);
+            }
+            for (int round = 1; round <= settings.rounds(); round++) {
+                progress.accept(race + ": round " + round + " of " + settings.rounds() + " …");
+                for (Map.Entry<ShoalSide, Runs> each : ours.entrySet()) {
+                    ShoalSide side = each.getKey();
+                    each.getValue()
+                            .add(
+                                    side.ask("prefill " + settings.prompt()),
+                                    side.ask("decode " + settings.generate()),
+                                    depth == 0 ? Double.NaN : side.ask("decode " + settings.generate() + " " + depth));
+                }
+                for (LlamaBench rival : settings.rivals()) {
+                    Runs runs = theirs.computeIfAbsent(rival.name(), _ -> new Runs());
+                    try {
+                        takeTurn(rival, model, threads, depth, runs);
+                    } catch (IOException failure) {
+                        report.rivalFailed(race + ": " + rival.name() + " failed: " + failure.getMessage());
+                        runs.add(Double.NaN, Double.NaN, Double.NaN);
+                    }
+                }
+            }
+            ours.forEach(
+                    (side, runs) -> row(model, threads, "shoal " + side.kernels(), runs, "load s", side.loadSeconds()));
+            theirs.forEach((name, runs) -> row(model, threads, name, runs));
+            ShoalSide first = ours.firstEntry().getKey();
+            ours.forEach((side, runs) -> ratios(race, model, side, runs, theirs, side == first));
+            report.ratio(
+                    race + ", shoal " + first.kernels() + ": share of read bandwidth in generation",
+                    ofBandwidth(model, threads, ours.firstEntry().getValue()),
+                    model.hasFourBits() ? 0.6 : 0.8);
+            report.setting(race + ": share of the file in pages of 2 MiB", first.ask("large-pages"));
+        } finally {
+            ours.keySet().forEach(ShoalSide::close);
+        }
+    }
+
+    /** Adds the headline: the lowest and the highest ratio of the first kernels over all races. */
+    void summarise() {
+        ranges.forEach((phase, range) -> report.note(String.format(
+                Locale.ROOT,
+                "%s in %d race(s): %.2f to %.2f ×",
+                phase.label,
+                range.getCount(),
+                range.getMin(),
+                range.getMax())));
+    }
+
+    private void warmUp(ShoalSide side) throws IOException {
+        side.ask("prefill " + settings.prompt());
+        long begun = System.nanoTime();
+        for (int i = 0; i < 2 || (i < MOST_WARM_UPS && System.nanoTime() - begun < WARM_UP_NANOS); i++) {
+            side.ask("decode " + settings.generate());
+        }
+        side.ask("prefill " + settings.prompt());
+    }
+
+    private void takeTurn(LlamaBench rival, RacedModel model, int threads, int depth, Runs runs)
+            throws IOException, InterruptedException {
+        LlamaBench.Rates rates = rival.run(model.file(), threads, settings.prompt(), settings.generate(), 0);
+        double deep = Double.NaN;
+        if (depth > 0 && rates.depth() == LlamaBench.NO_DEPTH) {
+            report.note(rival.name() + " prints no n_depth, so it is left out at depth");
+        } else if (depth > 0) {
+            deep = rival.run(model.file(), threads, 0, settings.generate(), depth)
+                    .decode();
+        }
+        runs.add(rates.prefill(), rates.decode(), deep);
+    }
+
+    private void row(RacedModel model, int threads, String engine, Runs runs, Object... more) {
+        var cells = new ArrayList<Object>(List.of("model", model.name(), "threads", threads, "engine", engine));
+        cells.addAll(
+                List.of("prompt tokens/s", median(runs.prompt()), "generated tokens/s", median(runs.generation())));
+        if (!Double.isNaN(median(runs.deep()))) {
+            cells.addAll(List.of("at depth", median(runs.deep())));
+        }
+        cells.addAll(List.of("of read bandwidth", ofBandwidth(model, threads, runs)));
+        cells.addAll(List.of(more));
+        report.row(cells.toArray());
+    }
+
+    private double ofBandwidth(RacedModel model, int threads, Runs runs) {
+        return median(runs.generation())
+                * model.bytesPerToken()
+                / report.machine().readBytesPerSecond(threads);
+    }
+
+    private void ratios(
+            String race, RacedModel model, ShoalSide side, Runs runs, Map<String, Runs> theirs, boolean inHeadline) {
+        boolean fast = !side.kernels().contains("vector");
+        Runs equal =
+                fast ? null : theirs.get(LLAMA_CPP); // The Vector API alone is to keep up with this one, not to win.
+        Collection<Runs> others = equal == null ? theirs.values() : List.of(equal);
+        String what =
+                race + ", shoal " + side.kernels() + " over " + (equal == null ? "the fastest peer" : LLAMA_CPP) + ": ";
+        for (Phase phase : Phase.values()) {
+            double ratio = ratio(
+                    runs.of(phase),
+                    others.stream().map(other -> other.of(phase)).toList());
+            if (!Double.isNaN(ratio)) {
+                report.ratio(what + phase.label, ratio, fast && model.isQuantised() ? phase.aim : 1.0);
+                if (inHeadline) {
+                    ranges.computeIfAbsent(phase, _ -> new DoubleSummaryStatistics())
+                            .accept(ratio);
+                }
+            }
+        }
+    }
+
+    /** Median over rounds of ours over the fastest of the others in the same round. */
+    static double ratio(List<Double> ours, List<List<Double>> others) {
+        var ratios = new ArrayList<Double>();
+        for (int round = 0; round < ours.size(); round++) {
+            int at = round;
+            double fastest = others.stream()
+                    .mapToDouble(each -> each.get(at))
+                    .filter(Double::isFinite)
+                    .max()
+                    .orElse(Double.NaN);
+            ratios.add(ours.get(round) / fastest);
+        }
+        return median(ratios);
+    }
+
+    /** Of those that are numbers; NaN if none is. */
+    static double median(List<Double> values) {
+        double[] sorted = values.stream()
+                .mapToDouble(Double::doubleValue)
+                .filter(Double::isFinite)
+                .sorted()
+                .toArray();
+        int middle = sorted.length / 2;
+        return sorted.length == 0
+                ? Double.NaN
+                : sorted.length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
+    }
+}

@@ -1,0 +1,28 @@
+package shoal.bench.race;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+
+/** Models of random weights that benches make once and keep. */
+public final class RandomModels {
+    private RandomModels() {}
+
+    /** @param cache where they are kept; null for .shoal/bench beside the script */
+    public static Path get(@Nullable Path cache, String shape, FileType type, Consumer<String> progress)
+            throws IOException {
+        Recipe recipe = Recipe.of(shape);
+        Path folder = cache == null ? Path.of(System.getProperty("shoal.home", "."), ".shoal", "bench") : cache;
+        Path file = Files.createDirectories(folder).resolve(shape + "-" + type + ".gguf");
+        if (!Files.exists(file)) {
+            progress.accept("making " + file + " …");
+            RandomModel.write(recipe, type, false, 1, file, _ -> {});
+        }
+        return file;
+    }
+}
