@@ -351,7 +351,7 @@ class SamplerTest {
     void candidatesAreInOrder() {
         for (long seed = 0; seed < 40; seed++) {
             var random = new Random(seed);
-            float[] logits = new float[1 + random.nextInt(3_000)];
+            float[] logits = new float[seed % 8 == 0 ? 49_152 : 1 + random.nextInt(3_000)];
             for (int i = 0; i < logits.length; i++) {
                 logits[i] = random.nextInt(20) == 0 ? Float.NEGATIVE_INFINITY : random.nextInt(200) / 10f;
             }
