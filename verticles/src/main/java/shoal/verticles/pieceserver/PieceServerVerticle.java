@@ -82,7 +82,11 @@ public final class PieceServerVerticle extends VerticleBase {
         store.onRemoved(file -> context.runOnContext(_ -> catalog.forget(file.piecesRoot())));
         Promise<Void> started = Promise.promise();
         vertx.setTimer(START_PATIENCE_MILLIS, _ -> started.tryComplete());
-        var looking = new SeedDirectories(vertx, store, catalog, directories, files);
+        String seedDirectory = profile.store().seedDirectory();
+        Path tree = seedDirectory == null || directories.isEmpty()
+                ? null
+                : Path.of(seedDirectory).toAbsolutePath().normalize();
+        var looking = new SeedDirectories(vertx, store, catalog, directories, files, tree);
         seeds = looking;
         looking.start().onSuccess(_ -> started.tryComplete()).onFailure(started::tryFail);
         return started.future();
@@ -107,10 +111,6 @@ public final class PieceServerVerticle extends VerticleBase {
         var directories = new LinkedHashSet<Path>();
         directories.add(store.shardsDirectory().toAbsolutePath().normalize());
         directories.add(profile.store().shardsPath().toAbsolutePath().normalize());
-        String seeds = profile.store().seedDirectory();
-        if (seeds != null) {
-            directories.add(Path.of(seeds).toAbsolutePath().normalize());
-        }
         return directories;
     }
 

@@ -3,6 +3,7 @@ package shoal.verticles.pieceserver;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,22 +33,36 @@ final class SeedDirectories {
     private static final Logger LOG = LoggerFactory.getLogger(SeedDirectories.class);
     private static final long LOOK_MILLIS = 500;
 
+    /** A large or remote tree is listed less often, so that listing takes at most one part in this many of the time. */
+    private static final int REST_FACTOR = 20;
+
+    /** One stall, such as a suspended process, must not end the watching for long. */
+    private static final long MAX_REST_NANOS = 10_000_000_000L;
+
     private final Vertx vertx;
     private final ShardStore store;
     private final Catalog catalog;
     private final SeedWatch watch;
+    private final @Nullable Path tree;
     private final Map<Path, Metainfo> watched = new HashMap<>();
     private final Set<String> complained = ConcurrentHashMap.newKeySet();
     private boolean looking;
     private boolean over;
     private long timer = -1;
+    private volatile long nextLookNanos = System.nanoTime();
 
     SeedDirectories(
-            Vertx vertx, ShardStore store, Catalog catalog, Collection<Path> directories, Collection<Path> files) {
+            Vertx vertx,
+            ShardStore store,
+            Catalog catalog,
+            Collection<Path> directories,
+            Collection<Path> files,
+            @Nullable Path tree) {
+        this.tree = tree;
         this.vertx = vertx;
         this.store = store;
         this.catalog = catalog;
-        watch = new SeedWatch(List.copyOf(directories), List.copyOf(files));
+        watch = new SeedWatch(List.copyOf(directories), List.copyOf(files), tree, LOG::info);
     }
 
     /** Hashes what is there now, and looks again from then on. */
@@ -82,7 +98,7 @@ final class SeedDirectories {
     private record Adopted(Path watched, StoredFile stored) {}
 
     private void look() {
-        if (looking) {
+        if (looking || System.nanoTime() - nextLookNanos < 0) {
             return;
         }
         looking = true;
@@ -96,7 +112,9 @@ final class SeedDirectories {
                             .map(Map.Entry::getKey)
                             .toList();
                     orphans.forEach(watch::forget);
+                    long begun = System.nanoTime();
                     SeedWatch.Change change = watch.look();
+                    nextLookNanos = begun + Math.min(REST_FACTOR * (System.nanoTime() - begun), MAX_REST_NANOS);
                     List<Adopted> adopted = adopt(change.settled());
                     return new Looked(change, adopted, orphans);
                 })
@@ -129,17 +147,42 @@ final class SeedDirectories {
         var adopted = new ArrayList<Adopted>();
         for (Path file : files) {
             try {
-                adopted.add(new Adopted(file, store.adopt(file)));
+                StoredFile stored = tree != null && file.startsWith(tree) ? store.adopt(tree, file) : store.adopt(file);
+                adopted.add(new Adopted(file, stored));
             } catch (MalformedException refused) {
                 LOG.warn("{} is not seeded: {}", file, refused.getMessage());
             } catch (IOException changing) { // or not readable: looked at again
-                if (complained.add(file + ": " + changing.getMessage())) {
-                    LOG.warn("{} is not seeded yet: {}", file, changing.getMessage());
+                String reason =
+                        changing instanceof AccessDeniedException ? "this user cannot read it" : changing.getMessage();
+                if (complained.add(file + ": " + reason)) {
+                    LOG.warn("{} is not seeded yet: {}", file, reason);
                 }
                 watch.forget(file);
             }
         }
+        if (!adopted.isEmpty()) {
+            reportNamesakes();
+        }
         return adopted;
+    }
+
+    private void reportNamesakes() {
+        store.list().stream()
+                .filter(StoredFile::isWhole)
+                .collect(Collectors.groupingBy(file -> file.metainfo().name()))
+                .forEach((name, files) -> {
+                    String all = files.stream()
+                            .map(file -> file.path() + " is " + file.metainfo().infoHash())
+                            .sorted()
+                            .collect(Collectors.joining(", "));
+                    if (files.size() > 1 && complained.add(all)) {
+                        LOG.info(
+                                "{} different files are seeded as {}; ask for them by info-hash: {}",
+                                files.size(),
+                                name,
+                                all);
+                    }
+                });
     }
 
     /** Nothing lies any more where this lay, or something new does. If the same bytes have other names, these are looked at anew. */

@@ -1,10 +1,7 @@
 package shoal.verticles.pieceserver;
 
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
@@ -13,6 +10,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.store.GgufListing;
 
 /**
  * The {@code .gguf} files of some directories, and some files of any name, looked at again and again: which have come to rest, and
@@ -27,7 +27,10 @@ final class SeedWatch {
 
     private final List<Path> directories;
     private final List<Path> files;
+    private final @Nullable Path tree;
+    private final Consumer<String> notes;
     private final Map<Path, Seen> seen = new HashMap<>();
+    private Map<Path, String> skipped = Map.of();
 
     /**
      * A file at the last look.
@@ -55,18 +58,25 @@ final class SeedWatch {
      */
     record Change(List<Path> settled, List<Path> gone) {}
 
-    /** @param files looked at beside the directories', where they lie */
-    SeedWatch(List<Path> directories, List<Path> files) {
+    /**
+     * @param directories watched without their subfolders
+     * @param files watched where they lie
+     * @param tree the seed directory, watched with its subfolders
+     * @param notes is told once about each entry of the tree that is left out
+     */
+    SeedWatch(List<Path> directories, List<Path> files, @Nullable Path tree, Consumer<String> notes) {
+        this.tree = tree;
+        this.notes = notes;
         this.directories = directories;
         this.files = files;
     }
 
     /** At the start: what is there now counts as settled. */
-    Change first() throws IOException {
+    Change first() {
         return look(0);
     }
 
-    Change look() throws IOException {
+    Change look() {
         return look(STILL_LOOKS);
     }
 
@@ -75,7 +85,7 @@ final class SeedWatch {
         seen.remove(file);
     }
 
-    private Change look(int patience) throws IOException {
+    private Change look(int patience) {
         var settled = new ArrayList<Path>();
         Map<Path, BasicFileAttributes> now = list();
         now.forEach((file, attributes) -> {
@@ -109,27 +119,40 @@ final class SeedWatch {
         return new Change(settled, gone);
     }
 
-    private Map<Path, BasicFileAttributes> list() throws IOException {
+    private Map<Path, BasicFileAttributes> list() {
         var found = new TreeMap<Path, BasicFileAttributes>();
         for (Path file : files) {
             look(file, found);
         }
         for (Path directory : directories) {
-            try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, "[!.]*.gguf")) {
-                for (Path file : entries) {
-                    look(file, found);
-                }
-            } catch (NoSuchFileException | NotDirectoryException none) {
-                continue; // it may be made later
-            }
+            found.putAll(GgufListing.flat(directory).files());
         }
+        if (tree != null) {
+            GgufListing listing = GgufListing.recursive(tree);
+            found.putAll(listing.files());
+            report(listing);
+        }
+        found.values().removeIf(attributes -> attributes.size() == 0);
         return found;
+    }
+
+    private void report(GgufListing listing) {
+        Map<Path, String> now = listing.skipped();
+        listing.files().forEach((file, attributes) -> {
+            if (attributes.size() == 0) {
+                now.put(file, "it is empty");
+            }
+        });
+        var fresh = new TreeMap<>(now);
+        skipped.forEach(fresh::remove);
+        skipped = now;
+        GgufListing.summary(fresh).forEach(notes);
     }
 
     private static void look(Path file, Map<Path, BasicFileAttributes> found) {
         try {
             BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
-            if (attributes.isRegularFile() && attributes.size() > 0) {
+            if (attributes.isRegularFile()) {
                 found.put(file, attributes);
             }
         } catch (IOException vanished) { // or a link that leads nowhere

@@ -22,6 +22,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.quic.FrameStream;
+import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -110,7 +111,7 @@ final class PushReceiver {
                     "pieces of " + offered.pieceLength() + " bytes, allowed at most " + Frame.PieceData.MAX_DATA_BYTES);
         }
         String wantedName = Metainfo.checkName(storedName.apply(offered.name()));
-        if (wantedName.startsWith(".") || !wantedName.endsWith(".gguf")) {
+        if (wantedName.startsWith(".") || !GgufListing.isGgufName(wantedName)) {
             throw new MalformedException("'" + wantedName + "' is no name for a file to seed; it must "
                     + (wantedName.startsWith(".") ? "not begin with a dot" : "end with .gguf"));
         }

@@ -42,9 +42,9 @@ public final class FileWriter {
         return Objects.requireNonNull(file.toAbsolutePath().getParent(), "a file lies in a directory");
     }
 
-    /** Whether a file's bytes lie in a directory or below it; those of a link lie elsewhere. */
+    /** Whether a file's bytes lie directly in a directory; those of a link lie elsewhere. */
     static boolean liesIn(Path directory, Path file) {
-        return file.startsWith(directory) && !Files.isSymbolicLink(file);
+        return directory.equals(file.getParent()) && !Files.isSymbolicLink(file);
     }
 
     static void moveInPlace(Path from, Path to) throws IOException {

@@ -3,19 +3,37 @@ package shoal.verticles.store;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 
 /** What is remembered of whole files, one small file for each, so that none that is unchanged is hashed twice. */
 final class KnownFiles {
-    private final Path directory;
+    private static final Logger LOG = LoggerFactory.getLogger(KnownFiles.class);
 
-    KnownFiles(Path directory) {
+    /** A smaller file is hashed before anybody wonders about the wait. */
+    private static final long ANNOUNCED_BYTES = 256L << 20;
+
+    private final Path directory;
+    private final Path shards;
+    private final Supplier<FileHasher> hasher;
+
+    /** @param shards where the store's own files are now, as a real path */
+    KnownFiles(Path directory, Path shards, Supplier<FileHasher> hasher) {
         this.directory = directory;
+        this.shards = shards;
+        this.hasher = hasher;
     }
 
     Path directory() {
@@ -35,18 +53,95 @@ final class KnownFiles {
         Files.deleteIfExists(note(piecesRoot));
     }
 
-    /** All files that are as they were, opened; what is remembered of others is forgotten. */
+    /** Opens all {@link #current} files and forgets the others. */
     List<StoreEntry> recall() throws IOException {
         var recalled = new ArrayList<StoreEntry>();
-        for (Path note : FileWriter.list(directory, "known")) {
-            KnownFile then = KnownFile.read(note);
-            if (then == null || !then.isUnchanged()) {
-                Files.deleteIfExists(note);
-                continue;
-            }
-            FileChannel channel = FileChannel.open(then.path(), StandardOpenOption.READ);
-            recalled.add(StoreEntry.whole(then.metainfo(), then.path(), channel, then.fingerprint()));
+        var stale = new HashSet<>(FileWriter.list(directory, "known"));
+        for (KnownFile file : current(true)) {
+            FileChannel channel = FileChannel.open(file.path(), StandardOpenOption.READ);
+            recalled.add(StoreEntry.whole(file.metainfo(), file.path(), channel, file.fingerprint()));
+            stale.remove(note(file.metainfo().piecesRoot()));
+        }
+        for (Path note : stale) {
+            Files.deleteIfExists(note);
         }
         return recalled;
+    }
+
+    /**
+     * The files that still have their noted content.
+     *
+     * @param relocate whether to hash files of the shards directory that have another path, inode or time than their note, as all have
+     *     after the store was moved, copied or restored
+     */
+    List<KnownFile> current(boolean relocate) throws IOException {
+        List<KnownFile> noted = readAll();
+        Set<Path> identified = noted.stream()
+                .filter(KnownFile::isUnchanged)
+                .map(KnownFile::path)
+                .collect(Collectors.toCollection(HashSet::new));
+        var current = new ArrayList<KnownFile>();
+        for (KnownFile file : noted) {
+            // A copied store must use its own file, even though the noted one is still there.
+            Path own = shards.resolve(String.valueOf(file.path().getFileName()));
+            KnownFile moved = relocate && !identified.contains(own) ? verifyAt(own, file) : null;
+            if (moved != null) {
+                identified.add(own);
+                current.add(moved);
+                update(moved);
+            } else if (file.isUnchanged()) {
+                current.add(file);
+            }
+        }
+        return current;
+    }
+
+    private List<KnownFile> readAll() throws IOException {
+        var all = new ArrayList<KnownFile>();
+        for (Path note : Files.isDirectory(directory) ? FileWriter.list(directory, "known") : List.<Path>of()) {
+            try {
+                KnownFile file = KnownFile.read(note);
+                if (file != null) {
+                    all.add(file);
+                }
+            } catch (NoSuchFileException deleted) {
+                // The process that has the store open has just removed the file.
+            }
+        }
+        return all;
+    }
+
+    /** Null unless the file at this path has the noted content. */
+    private @Nullable KnownFile verifyAt(Path path, KnownFile noted) {
+        if (!Files.isRegularFile(path)) {
+            return null;
+        }
+        Metainfo metainfo = noted.metainfo();
+        try {
+            Fingerprint now = Fingerprint.of(path);
+            if (now.size() == metainfo.length()) {
+                if (now.size() >= ANNOUNCED_BYTES) {
+                    LOG.info("hashing {}, which was moved, copied or written to", path);
+                }
+                if (hasher.get().hash(path, now).piecesRoot().equals(metainfo.piecesRoot())) {
+                    return new KnownFile(path, now, metainfo);
+                }
+            }
+            LOG.warn(
+                    "{} differs from the stored file of that name ({}) and does not count as it",
+                    path,
+                    metainfo.infoHash().hash().toShortHex());
+        } catch (IOException unreadable) {
+            LOG.warn("{} cannot be verified and is left out: {}", path, unreadable.toString());
+        }
+        return null;
+    }
+
+    private void update(KnownFile file) {
+        try {
+            remember(file.metainfo(), file.path(), file.fingerprint());
+        } catch (IOException readOnly) {
+            // A read-only backup can still be listed; it is hashed each time.
+        }
     }
 }

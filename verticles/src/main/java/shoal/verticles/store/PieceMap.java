@@ -96,7 +96,10 @@ final class PieceMap implements AutoCloseable {
             }
         }
         Fingerprint now = Fingerprint.of(dataFile);
-        boolean unchanged = now.fileKey().equals(saved.fileKey) && now.modifiedNanos() - LAST_WRITE_NANOS <= lastWrite;
+        // A backup of a running store can hold data that is older than its map.
+        boolean unchanged = now.fileKey().equals(saved.fileKey)
+                && now.modifiedNanos() >= saved.modifiedNanos
+                && now.modifiedNanos() - LAST_WRITE_NANOS <= lastWrite;
         if (!unchanged) {
             likely.or(saved.pieces.toBitSet());
         }

@@ -4,9 +4,7 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -62,7 +60,7 @@ public final class ShardStore implements AutoCloseable {
         this.lock = lock;
         this.shards = shards;
         partials = new PartialFiles(root.resolve("partial"), hasher);
-        known = new KnownFiles(root.resolve("known"));
+        known = new KnownFiles(root.resolve("known"), shards, () -> hasher);
         notes = new StoreNotes(root);
     }
 
@@ -190,19 +188,10 @@ public final class ShardStore implements AutoCloseable {
      * @param onProblem is told of a file that can't be adopted; the others are
      */
     public List<StoredFile> scan(Path directory, BiConsumer<Path, IOException> onProblem) throws IOException {
-        List<Path> paths = new ArrayList<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "[!.]*.gguf")) {
-            files.forEach(paths::add);
-        } catch (NoSuchFileException _) {
-            return List.of();
-        }
-        paths.sort(null);
         List<StoredFile> found = new ArrayList<>();
-        for (Path path : paths) {
+        for (Path path : GgufListing.flat(directory).files().keySet()) {
             try {
-                if (Files.isRegularFile(path)) {
-                    found.add(adopt(path));
-                }
+                found.add(adopt(path));
             } catch (IOException problem) {
                 onProblem.accept(path, problem);
             }
@@ -217,11 +206,19 @@ public final class ShardStore implements AutoCloseable {
      * @throws IOException if it can't be read, is empty, is a model of which the end is missing, or changes meanwhile
      */
     public StoredFile adopt(Path file) throws IOException {
-        Path path = FileWriter.directoryOf(file).toRealPath().resolve(String.valueOf(file.getFileName()));
+        return adopt(FileWriter.directoryOf(file), file.toAbsolutePath());
+    }
+
+    /**
+     * The same for a file anywhere below a directory. Links to folders in between stay in its path, so the store lets go of the file
+     * when one of them is deleted.
+     */
+    public StoredFile adopt(Path directory, Path file) throws IOException {
+        Path path = directory.toRealPath().resolve(directory.relativize(file));
         Fingerprint before = Fingerprint.of(path);
         synchronized (this) {
             for (StoreEntry entry : List.copyOf(entries.values())) {
-                if (entry.map == null && entry.path.equals(path)) {
+                if (entry.map == null && (entry.path.equals(path) || entry.path.equals(file))) {
                     if (before.equals(entry.fingerprint)) {
                         return entry.view();
                     }

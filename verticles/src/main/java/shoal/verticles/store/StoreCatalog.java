@@ -10,14 +10,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.hash.BlockHashers;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 
 /**
- * What a store on disk holds, read without opening it, so also while a process has it open. It shows what is written there and
- * verifies nothing. Blocking.
+ * What a store on disk holds, read without opening it, so also while a process has it open. It hashes nothing but the whole
+ * files of a store that was moved, copied or restored. Blocking.
  */
 public final class StoreCatalog {
     /** Of a hash, at its start. */
@@ -80,15 +81,13 @@ public final class StoreCatalog {
     /** All files that are as they were when they were hashed, by name. */
     public List<Item> items() throws IOException {
         var items = new ArrayList<Item>();
-        for (Path file : files("known", "known")) {
-            KnownFile known = readOrNull(file);
-            if (known != null && known.isUnchanged()) {
-                items.add(item(
-                        known.path(),
-                        known.metainfo(),
-                        known.metainfo().length(),
-                        !FileWriter.liesIn(shards, known.path())));
-            }
+        var whole = new KnownFiles(root.resolve("known"), shards, () -> new FileHasher(BlockHashers.best()));
+        for (KnownFile known : whole.current(openIn.isEmpty())) {
+            items.add(item(
+                    known.path(),
+                    known.metainfo(),
+                    known.metainfo().length(),
+                    !FileWriter.liesIn(shards, known.path())));
         }
         for (Path file : files("partial", "meta")) {
             Item partial = partial(file);
@@ -113,14 +112,6 @@ public final class StoreCatalog {
                             Files.isDirectory(path.resolve("known")) || Files.isDirectory(path.resolve(WebPart.FOLDER)))
                     .sorted()
                     .toList();
-        }
-    }
-
-    private static @Nullable KnownFile readOrNull(Path file) {
-        try {
-            return KnownFile.read(file);
-        } catch (IOException goneMeanwhile) {
-            return null;
         }
     }
 

@@ -79,8 +79,8 @@ final class StoreLock implements AutoCloseable {
         if (!Files.exists(file)) {
             return "";
         }
-        try (FileChannel lockFile = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
-                FileLock lock = lockFile.tryLock()) {
+        try (FileChannel lockFile = FileChannel.open(file, StandardOpenOption.READ);
+                FileLock lock = lockFile.tryLock(0, Long.MAX_VALUE, true)) {
             return lock != null ? "" : "another Shoal" + owner(lockFile);
         }
     }

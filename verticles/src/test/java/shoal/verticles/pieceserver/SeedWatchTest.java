@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -14,6 +15,33 @@ import org.junit.jupiter.api.io.TempDir;
 class SeedWatchTest {
     @TempDir
     Path directory;
+
+    private final List<String> notes = new ArrayList<>();
+
+    @Test
+    void findsModelsAsOtherProgramsLayThemDownAndReportsTheRestOnce() throws IOException {
+        Path first = write("publisher/one-GGUF/Model.GGUF", 5);
+        Path second = write("publisher/two-GGUF/Model.GGUF", 6);
+        write("models--a--b/blobs/0f3a", 7);
+        Path readme = write("models--a--b/snapshots/c1/README.md", 1);
+        Path linked = Files.createSymbolicLink(readme.resolveSibling("b.gguf"), Path.of("../../blobs/0f3a"));
+        Path dangling = Files.createSymbolicLink(readme.resolveSibling("c.gguf"), Path.of("../../blobs/gone"));
+        Files.createSymbolicLink(directory.resolve("publisher/up"), directory);
+        Path hidden = write("publisher/._Model.gguf", 5);
+        Path empty = write("publisher/empty.gguf", 0);
+        var watch = new SeedWatch(List.of(), List.of(), directory, notes::add);
+        assertEquals(List.of(linked, first, second), watch.first().settled());
+        Path later = write("new/folder/later.Gguf", 5);
+        nothing(watch, SeedWatch.STILL_LOOKS);
+        assertEquals(List.of(later), watch.look().settled());
+        assertEquals(
+                List.of(
+                        "not seeded, because it is empty: " + empty,
+                        "not seeded, because the link leads nowhere: " + dangling,
+                        "not seeded, because the name begins with a dot: " + hidden,
+                        "not seeded, because the name does not end in .gguf: " + readme),
+                notes);
+    }
 
     @Test
     void whatIsThereAtFirstIsSettledAndToldOnce() throws IOException {
@@ -24,14 +52,14 @@ class SeedWatchTest {
         Files.createDirectory(directory.resolve("folder.gguf"));
         Path loop = directory.resolve("loop.gguf");
         Files.createSymbolicLink(loop, loop);
-        var watch = new SeedWatch(List.of(directory), List.of());
+        var watch = new SeedWatch(List.of(), List.of(), directory, notes::add);
         assertEquals(new SeedWatch.Change(List.of(file), List.of()), watch.first());
         nothing(watch, 5);
     }
 
     @Test
     void aFileThatGrowsSettlesOnlyWhenItStandsStill() throws IOException {
-        var watch = new SeedWatch(List.of(directory), List.of());
+        var watch = new SeedWatch(List.of(), List.of(), directory, notes::add);
         watch.first();
         Path file = write("shard-0.gguf", 1);
         for (int i = 0; i < 10; i++) {
@@ -46,7 +74,7 @@ class SeedWatchTest {
     @Test
     void aReplacedFileIsToldAgainAndADeletedOneIsGone() throws IOException {
         Path file = write("shard-0.gguf", 5);
-        var watch = new SeedWatch(List.of(directory), List.of());
+        var watch = new SeedWatch(List.of(), List.of(), directory, notes::add);
         watch.first();
         write("shard-0.gguf", 6);
         nothing(watch, SeedWatch.STILL_LOOKS);
@@ -60,7 +88,7 @@ class SeedWatchTest {
 
     @Test
     void aDirectoryThatIsMadeLaterIsSeen() throws IOException {
-        var watch = new SeedWatch(List.of(directory.resolve("later"), directory), List.of());
+        var watch = new SeedWatch(List.of(directory.resolve("later"), directory), List.of(), null, notes::add);
         watch.first();
         nothing(watch, 1);
         Files.createDirectory(directory.resolve("later"));
@@ -73,7 +101,7 @@ class SeedWatchTest {
     void aSingleFileOfAnyNameIsWatchedTooAndOnlyThatOne() throws IOException {
         Path file = write("model.bin", 5);
         write("other.bin", 5);
-        var watch = new SeedWatch(List.of(), List.of(file));
+        var watch = new SeedWatch(List.of(), List.of(file), null, notes::add);
         assertEquals(List.of(file), watch.first().settled());
         write("model.bin", 6);
         nothing(watch, SeedWatch.STILL_LOOKS);
@@ -89,7 +117,7 @@ class SeedWatchTest {
     @Test
     void anotherFileOfTheSameSizeAndTimeIsAChange() throws IOException {
         Path file = write("shard-0.gguf", 5);
-        var watch = new SeedWatch(List.of(directory), List.of());
+        var watch = new SeedWatch(List.of(), List.of(), directory, notes::add);
         watch.first();
         Path other = write("coming", 5);
         Files.setLastModifiedTime(other, Files.getLastModifiedTime(file));
@@ -105,6 +133,7 @@ class SeedWatchTest {
     }
 
     private Path write(String name, int size) throws IOException {
+        Files.createDirectories(directory.resolve(name).getParent());
         return Files.write(directory.resolve(name), new byte[size]);
     }
 }

@@ -594,6 +594,71 @@ class ShardStoreTest {
         assertEquals(List.of(models.resolve("empty.gguf")), problems);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"moved", "copied", "restored"})
+    void aStoreKeepsFilesPinsAndPiecesElsewhereButNoChangedBytes(String how) throws IOException {
+        byte[] bytes = randomBytes(4 * PIECE);
+        Metainfo partial = metainfo("partial.gguf", bytes);
+        ShardStore first = begun(partial, bytes, 0, 2);
+        Metainfo kept = stored(first, "kept.gguf", PIECE + 1);
+        stored(first, "rotten.gguf", PIECE + 2);
+        Path old = first.root();
+        new StoreNotes(old).pin(kept.piecesRoot(), true);
+        first.close();
+        Path away = old.resolveSibling("away");
+        Path root = how.equals("restored") ? old : away;
+        switch (how) {
+            case "moved" -> Files.move(old, root);
+            case "copied" -> copyTree(old, root);
+            default -> copyTree(Files.move(old, away), root);
+        }
+        Path rotten = root.resolve("shards/rotten.gguf");
+        FileTime time = Files.getLastModifiedTime(rotten);
+        Files.setLastModifiedTime(Files.write(rotten, new byte[PIECE + 2]), time);
+
+        assertEquals(
+                List.of("kept.gguf true", "partial.gguf false"),
+                StoreCatalog.open(root, root.resolve("shards")).items().stream()
+                        .filter(item -> !item.elsewhere())
+                        .map(item -> item.metainfo().name() + " " + item.pinned())
+                        .toList());
+        ShardStore store = open(root);
+        assertEquals(
+                root.resolve("shards/kept.gguf"),
+                store.find(kept.infoHash()).orElseThrow().path());
+        assertEquals(2 * PIECE, store.find(partial.infoHash()).orElseThrow().heldBytes());
+        assertTrue(store.list().stream().noneMatch(file -> file.path().equals(rotten)));
+        store.close();
+        Files.delete(rotten);
+        hasher.bytes.set(0);
+        assertTrue(open(root).find(kept.infoHash()).isPresent());
+        assertEquals(0, hasher.bytes.get(), "the second start hashes nothing");
+    }
+
+    @Test
+    void distrustsAMapThatIsNewerThanItsRestoredData() throws IOException {
+        byte[] bytes = randomBytes(4 * PIECE);
+        Metainfo metainfo = metainfo("a.gguf", bytes);
+        ShardStore store = begun(metainfo, bytes, 0, 2);
+        Path data = store.find(metainfo.piecesRoot()).orElseThrow().path();
+        store.close();
+        Files.write(data, Arrays.copyOf(Arrays.copyOf(bytes, PIECE), bytes.length));
+        Files.setLastModifiedTime(data, FileTime.fromMillis(1_000_000));
+        assertEquals(PIECE, open().find(metainfo.piecesRoot()).orElseThrow().heldBytes());
+    }
+
+    @Test
+    void aFileGoesWithTheLinkToItsFolder() throws IOException {
+        Path library = Files.createDirectory(directory.resolve("library"));
+        Files.write(library.resolve("a.gguf"), randomBytes(100));
+        Path link = Files.createSymbolicLink(directory.resolve("link"), library);
+        ShardStore store = open();
+        store.adopt(directory, link.resolve("a.gguf"));
+        Files.delete(link);
+        store.sweep();
+        assertEquals(List.of(), store.list());
+    }
+
     @Test
     void refusesADirectoryThatIsInUse() throws IOException {
         open();
