@@ -2,10 +2,16 @@ package shoal.verticles.client;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.time.Duration;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import shoal.verticles.quic.QuicEndpoint;
 
 /** Waiting on a program's own thread, never on an event loop. */
 public final class Blocking {
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
+
     private Blocking() {}
 
     /** The future's result; a failure is thrown as it is where it is a RuntimeException. */
@@ -21,5 +27,25 @@ public final class Blocking {
             }
             throw failure;
         }
+    }
+
+    /** Closes a client. Nothing is lost if that fails or is cut off. */
+    static void close(QuicEndpoint endpoint, Vertx vertx) {
+        close(endpoint, vertx, CLOSE_TIMEOUT);
+    }
+
+    /** @return whether both closed in time */
+    static boolean close(QuicEndpoint endpoint, Vertx vertx, Duration timeout) {
+        // A chained future would never complete: it needs the event loop that the second step ends.
+        boolean endpointClosed = completes(endpoint.close(), timeout);
+        return completes(vertx.close(), timeout) && endpointClosed;
+    }
+
+    private static boolean completes(Future<Void> future, Duration timeout) {
+        return future.toCompletionStage()
+                .toCompletableFuture()
+                .handle((_, _) -> true)
+                .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
     }
 }

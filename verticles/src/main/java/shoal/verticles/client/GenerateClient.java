@@ -3,8 +3,6 @@ package shoal.verticles.client;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.util.List;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
@@ -17,7 +15,6 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a coordinator to go on with a text, and hears it token by token. */
 public final class GenerateClient implements AutoCloseable {
-    private static final long CLOSE_SECONDS = 2;
 
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final QuicEndpoint endpoint;
@@ -63,15 +60,6 @@ public final class GenerateClient implements AutoCloseable {
 
     @Override
     public void close() {
-        try {
-            endpoint.close()
-                    .transform(_ -> vertx.close())
-                    .toCompletionStage()
-                    .toCompletableFuture()
-                    .orTimeout(CLOSE_SECONDS, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException late) {
-            // the threads are daemons; nothing is lost with what did not close in time
-        }
+        Blocking.close(endpoint, vertx);
     }
 }

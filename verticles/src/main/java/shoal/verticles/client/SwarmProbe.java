@@ -14,8 +14,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +48,6 @@ public final class SwarmProbe implements AutoCloseable {
     private static final Duration PLAN_TIMEOUT = Duration.ofSeconds(60);
 
     private static final int MAX_ASKED = 64;
-    private static final long CLOSE_SECONDS = 2;
 
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final QuicEndpoint endpoint;
@@ -343,15 +340,6 @@ public final class SwarmProbe implements AutoCloseable {
 
     @Override
     public void close() {
-        try {
-            endpoint.close()
-                    .transform(_ -> vertx.close())
-                    .toCompletionStage()
-                    .toCompletableFuture()
-                    .orTimeout(CLOSE_SECONDS, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException late) {
-            // the threads are daemons; nothing is lost with what did not close in time
-        }
+        Blocking.close(endpoint, vertx);
     }
 }
