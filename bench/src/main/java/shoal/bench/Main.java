@@ -1,5 +1,7 @@
 package shoal.bench;
 
+import java.nio.file.Path;
+import java.util.Locale;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -14,6 +16,7 @@ import shoal.bench.race.TransferCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.ServingCommand;
 import shoal.verticles.cli.Relaunch;
+import shoal.verticles.config.Home;
 
 /** Where {@code ./shoal bench} begins. A bench is one class, a {@link shoal.bench.report.BenchCommand}, in the list below. */
 @Command(
@@ -38,12 +41,14 @@ public final class Main implements Runnable {
 
     public static void main(String[] args) {
         Relaunch.withFlags(Main.class, args);
+        Locale.setDefault(Locale.ROOT); // JMH formats its numbers in the default locale.
         System.setProperty("shoal.bench.arguments", String.join(" ", args));
         System.exit(run(args));
     }
 
     static int run(String[] args) {
         var line = new CommandLine(new Main()).setCommandName("./shoal bench");
+        line.registerConverter(Path.class, Home::path);
         line.setParameterExceptionHandler((failure, _) -> {
             System.err.println("shoal bench: " + firstLine(failure) + " Try: ./shoal bench --help");
             return CommandLine.ExitCode.USAGE;

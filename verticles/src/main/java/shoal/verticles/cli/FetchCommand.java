@@ -34,6 +34,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -145,10 +146,10 @@ final class FetchCommand implements Callable<Integer> {
     private static final class Folder implements ITypeConverter<Path> {
         @Override
         public Path convert(String text) {
-            if (!Files.isDirectory(Path.of(text))) {
+            if (!Files.isDirectory(Home.path(text))) {
                 throw new TypeConversionException("'" + text + "' is no directory");
             }
-            return Path.of(text);
+            return Home.path(text);
         }
     }
 

@@ -23,10 +23,11 @@ import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.config.JsonText;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Machines that somebody thinks of, from a JSON file:
@@ -38,7 +39,7 @@ import tools.jackson.databind.json.JsonMapper;
  * }</pre>
  */
 final class ImaginedSwarm {
-    private static final JsonMapper JSON = JsonMapper.builder().build();
+
     private static final String COORDINATOR = "coordinator";
     private static final int MAX_NODES = 256;
     private static final long MAX_FILE_BYTES = 1 << 20;
@@ -61,8 +62,9 @@ final class ImaginedSwarm {
         if (Files.size(file) > MAX_FILE_BYTES) {
             throw new IOException(file + " has " + Files.size(file) + " bytes, allowed are " + MAX_FILE_BYTES + ".");
         }
+        String text = TextFile.read(file);
         try {
-            return new ImaginedSwarm().fill(JSON.readTree(Files.readAllBytes(file)));
+            return new ImaginedSwarm().fill(JsonText.parse(text));
         } catch (JacksonException noJson) {
             throw new IOException(file + " " + JsonFault.of(noJson));
         } catch (MalformedException | ProfileException wrong) {
@@ -71,6 +73,7 @@ final class ImaginedSwarm {
     }
 
     private ImaginedSwarm fill(JsonNode json) {
+        JsonText.requireKnownKeys(json, "a nodes file", "nodes", "links", "round_trip_ms");
         usualWay = way(json, "round_trip_ms", 2 * LinkTimes.LOCAL_NANOS / NANOS_PER_MILLI);
         names.put(id(COORDINATOR), COORDINATOR);
         if (!json.path("nodes").isArray() || json.path("nodes").isEmpty()) {
@@ -82,6 +85,7 @@ final class ImaginedSwarm {
                     "nodes has " + json.path("nodes").size() + " elements, allowed 1.." + MAX_NODES);
         }
         for (JsonNode node : json.path("nodes")) {
+            JsonText.requireKnownKeys(node, "a node", "name", "memory", "gigabytes_per_second");
             String name = node.path("name").asString("");
             if (name.isBlank() || names.containsKey(id(name))) {
                 throw new MalformedException("a node's name is '" + name + "'; it must be a text of its own");
@@ -97,7 +101,11 @@ final class ImaginedSwarm {
                 bytesPerSecond.put(id(name), speed * 1e9);
             }
         }
+        if (json.hasNonNull("links") && !json.path("links").isArray()) {
+            throw new MalformedException("links must be a list, in [ and ]");
+        }
         for (JsonNode link : json.path("links")) {
+            JsonText.requireKnownKeys(link, "a link", "from", "to", "round_trip_ms");
             ways.put(Set.of(end(link, "from"), end(link, "to")), way(link, "round_trip_ms", Double.NaN));
         }
         return this;

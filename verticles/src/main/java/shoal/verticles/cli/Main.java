@@ -2,12 +2,15 @@ package shoal.verticles.cli;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 
 /** The program, once the JVM has what it needs ({@link Relaunch}). Every failure that a user can cause ends as one line and an exit code other than 0. */
@@ -26,6 +29,9 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
+        Locale.setDefault(Locale.ROOT); // Libraries format numbers and fold case in the default locale.
+        // Vert.x would make a cache folder for files of the class path, which a killed process leaves behind.
+        System.setProperty("vertx.disableFileCPResolving", "true");
         if (Relaunch.isTransfer(args)) {
             CommandPeer.beginBeforehand();
         }
@@ -37,6 +43,7 @@ public final class Main {
         CommandLine line = ShoalCommand.line(args);
         line.setCaseInsensitiveEnumValuesAllowed(true);
         line.setExpandAtFiles(false); // a prompt may begin with @, and --json-schema reads @FILE itself
+        line.registerConverter(Path.class, Main::path);
         registerNumber(line, int.class, Integer.class, Integer::valueOf, "whole number");
         registerNumber(line, long.class, Long.class, Long::valueOf, "whole number");
         registerNumber(line, float.class, Float.class, Float::valueOf, "number");
@@ -72,6 +79,14 @@ public final class Main {
     static void onlyWarnings(String logger) {
         if (System.getProperty(LEVEL_SET) == null) {
             ((Logger) LoggerFactory.getLogger(logger)).setLevel(Level.WARN);
+        }
+    }
+
+    private static Path path(String typed) {
+        try {
+            return Home.path(typed);
+        } catch (ProfileException noHome) {
+            throw new CommandLine.TypeConversionException(noHome.getMessage());
         }
     }
 

@@ -16,6 +16,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.config.Home;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.push.PushSender;
 import tools.jackson.databind.json.JsonMapper;
@@ -52,7 +53,7 @@ final class PushCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path keyFile = identity == null ? Path.of(System.getProperty("user.home"), ".shoal", "identity.pem") : identity;
+        Path keyFile = identity == null ? defaultKeyFile() : identity;
         Path directory = keyFile.toAbsolutePath().getParent();
         if (directory != null) {
             Files.createDirectories(directory);
@@ -112,5 +113,14 @@ final class PushCommand implements Callable<Integer> {
                     pushed.sentBytes(),
                     metainfo.length());
         }
+    }
+
+    /** A key in the account's directory comes first even if HOME names another one: a rendezvous may know it. */
+    private static Path defaultKeyFile() {
+        Path name = Path.of(".shoal", "identity.pem");
+        Path ofAccount = Path.of(System.getProperty("user.home")).resolve(name);
+        return Files.exists(ofAccount)
+                ? ofAccount
+                : Home.ofUser().require("pass --identity FILE").resolve(name);
     }
 }

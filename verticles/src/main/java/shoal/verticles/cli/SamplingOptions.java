@@ -13,6 +13,7 @@ import picocli.CommandLine.Option;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
+import shoal.verticles.config.Home;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
@@ -194,7 +195,7 @@ final class SamplingOptions {
         }
 
         private static String ofSchema(String schema) throws IOException {
-            String text = schema.startsWith("@") ? TextFile.read(Path.of(schema.substring(1))) : schema;
+            String text = schema.startsWith("@") ? TextFile.read(Home.path(schema.substring(1))) : schema;
             try {
                 return JsonSchemaGrammar.gbnf(JsonMapper.shared().readValue(text, Object.class));
             } catch (JacksonException noJson) {

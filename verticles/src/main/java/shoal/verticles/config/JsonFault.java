@@ -17,6 +17,7 @@ public final class JsonFault {
                 + (at == null || at.getLineNr() < 1
                         ? ""
                         : " at line " + at.getLineNr() + ", column " + at.getColumnNr())
-                + ": " + SOURCE.matcher(fault.getOriginalMessage()).replaceAll("");
+                + ": " + SOURCE.matcher(fault.getOriginalMessage()).replaceAll("")
+                + (fault.getOriginalMessage().contains("character escape") ? ". In JSON, write a backslash twice" : "");
     }
 }

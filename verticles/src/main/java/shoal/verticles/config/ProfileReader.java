@@ -1,9 +1,9 @@
 package shoal.verticles.config;
 
 import com.networknt.schema.Error;
-import com.networknt.schema.Schema;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SpecificationVersion;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -12,7 +12,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -24,6 +26,23 @@ public final class ProfileReader {
     private static final long MAX_FILE_BYTES = 1 << 20;
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
+    /** The keys that hold paths, each with its section. */
+    private static final Map<String, String> PATH_KEYS = Map.of(
+            "secretFile",
+            "cluster",
+            "directory",
+            "store",
+            "shardsDirectory",
+            "store",
+            "seedDirectory",
+            "store",
+            "lookIn",
+            "store",
+            "keyFile",
+            "api");
+
+    private final Home home;
+    private final Consumer<String> warnings;
     private final ObjectNode schema;
     private final ObjectNode tree;
     private final Map<String, String> origins = new LinkedHashMap<>();
@@ -31,6 +50,14 @@ public final class ProfileReader {
     private boolean unchecked;
 
     public ProfileReader() {
+        this(
+                Home.ofUser(),
+                warning -> LoggerFactory.getLogger(ProfileReader.class).warn("{}", warning));
+    }
+
+    ProfileReader(Home home, Consumer<String> warnings) {
+        this.home = home;
+        this.warnings = warnings;
         try (InputStream in = ProfileReader.class.getResourceAsStream("/config/schema.json")) {
             if (in == null) {
                 throw new IllegalStateException("config/schema.json is missing from the jar");
@@ -65,7 +92,7 @@ public final class ProfileReader {
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw new ProfileException(file + " has more than " + MAX_FILE_BYTES + " bytes and is no profile.");
             }
-            JsonNode read = JSON.readTree(TextFile.read(file));
+            JsonNode read = parse(WindowsPaths.escape(TextFile.read(file), PATH_KEYS.keySet()));
             if (!(read instanceof ObjectNode object)) {
                 throw new ProfileException(file + " is no JSON object.");
             }
@@ -79,6 +106,20 @@ public final class ProfileReader {
         } catch (IOException unreadable) {
             throw new ProfileException(file + " cannot be read: " + unreadable.getMessage());
         }
+    }
+
+    /** A repeated key is a warning and no error, because profiles that have one are in use. */
+    private JsonNode parse(String text) {
+        var repeats = new LinkedHashMap<String, JsonText.Repeat>();
+        JsonNode merged = JsonText.parse(text, repeat -> repeats.put(repeat.key(), repeat));
+        // A mistake in a section that a later one replaces must not keep the profile from opening.
+        boolean merges = repeats.isEmpty() || validate(merged).isEmpty();
+        for (JsonText.Repeat repeat : repeats.values()) {
+            warnings.accept(fileName + ": " + repeat.describe()
+                    + (merges && repeat.merged() ? "; the keys of both count." : "; only the last one counts.")
+                    + " Write it once.");
+        }
+        return merges ? merged : JSON.readTree(text);
     }
 
     private static void merge(ObjectNode base, ObjectNode over) {
@@ -156,14 +197,45 @@ public final class ProfileReader {
      */
     public Profile read() {
         if (unchecked) { // the checker takes a JVM that has just started as long as fetching a small file
-            Schema checker = SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
-                    .getSchema(schema);
-            List<Error> errors = checker.validate(tree);
+            List<Error> errors = validate(tree);
             if (!errors.isEmpty()) {
                 throw new ProfileException(explain(errors.getFirst()));
             }
         }
-        return ProfileRecords.read(tree, Profile.class);
+        ObjectNode settled = tree.deepCopy();
+        PATH_KEYS.forEach((key, section) -> settled.withObjectProperty(section)
+                .set(key, expand(section + "." + key, tree.path(section).path(key))));
+        return ProfileRecords.read(settled, Profile.class);
+    }
+
+    private List<Error> validate(JsonNode profile) {
+        return SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
+                .getSchema(schema)
+                .validate(profile);
+    }
+
+    private JsonNode expand(String key, JsonNode value) {
+        if (value.isArray()) {
+            return JSON.createArrayNode()
+                    .addAll(value.valueStream().map(each -> expand(key, each)).toList());
+        }
+        return value.isString() ? JSON.stringNode(expand(key, value.asString())) : value;
+    }
+
+    private String expand(String key, String path) {
+        if (File.separatorChar == '/' && path.matches("([A-Za-z]:|\\\\)\\\\.*")) {
+            warnings.accept(origin(key) + key + " is the Windows path " + path
+                    + ", which here is one name in the working directory. Write a path of this machine.");
+        }
+        // Earlier versions took ~ for a folder's name, so a node's identity and shards may lie there.
+        if (path.startsWith("~/")
+                && Files.exists(Path.of(path))
+                && (home.directory() == null || !Files.exists(Path.of(home.expand(path))))) {
+            warnings.accept(origin(key) + key + " stays at " + Path.of(path).toAbsolutePath()
+                    + ", in a folder named ~. Move it to your home directory.");
+            return path;
+        }
+        return home.expand(path);
     }
 
     private String explain(Error error) {

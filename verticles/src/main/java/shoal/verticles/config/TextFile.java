@@ -16,7 +16,7 @@ public final class TextFile {
     private TextFile() {}
 
     /**
-     * The whole text, without a byte-order mark: UTF-8, or UTF-16 where its mark says so, as some shells of Windows write.
+     * The whole text, without a byte-order mark: UTF-8, or UTF-16, as some shells of Windows write.
      *
      * @throws MalformedException if it is neither
      * @throws IOException if it can't be read; the message names the file
@@ -25,17 +25,27 @@ public final class TextFile {
         if (Files.isDirectory(file)) {
             throw new IOException(file + " is a folder, not a file.");
         }
-        byte[] bytes = Files.readAllBytes(file);
         try {
-            String text =
-                    charset(bytes).newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
-            return !text.isEmpty() && text.charAt(0) == BYTE_ORDER_MARK ? text.substring(1) : text;
+            return decode(Files.readAllBytes(file));
         } catch (CharacterCodingException otherText) {
             throw new MalformedException(file + " is no text in UTF-8. Save it as such.", otherText);
         }
     }
 
+    /** Decodes as {@link #read} does. */
+    public static String decode(byte[] bytes) throws CharacterCodingException {
+        String text = charset(bytes).newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+        return !text.isEmpty() && text.charAt(0) == BYTE_ORDER_MARK ? text.substring(1) : text;
+    }
+
     private static Charset charset(byte[] bytes) {
+        // UTF-16 without a mark shows in the zero bytes of its first two Latin characters.
+        if (bytes.length >= 4
+                && bytes.length % 2 == 0
+                && (bytes[0] == 0) != (bytes[1] == 0)
+                && bytes[bytes[0] == 0 ? 2 : 3] == 0) {
+            return bytes[0] == 0 ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_16LE;
+        }
         int mark = bytes.length < 2 ? 0 : Byte.toUnsignedInt(bytes[0]) << 8 | Byte.toUnsignedInt(bytes[1]);
         return switch (mark) {
             case 0xFEFF -> StandardCharsets.UTF_16BE;

@@ -7,6 +7,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.UserPrincipal;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -78,18 +79,28 @@ final class DemoFolder {
 
     /** Those of this user that say what they belong to: the place for temporary files is everybody's. */
     private static List<DemoFolder> all(Path temporary) throws IOException {
-        String user = System.getProperty("user.name");
+        UserPrincipal user = currentUser(temporary);
         var folders = new ArrayList<DemoFolder>();
         try (DirectoryStream<Path> entries = Files.newDirectoryStream(temporary, PREFIX + "*")) {
             for (Path entry : entries) {
                 if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
-                        && Files.getOwner(entry).getName().endsWith(user)
+                        && Files.getOwner(entry).equals(user)
                         && Files.isRegularFile(entry.resolve(PROCESSES))) {
                     folders.add(new DemoFolder(entry));
                 }
             }
         }
         return folders;
+    }
+
+    /** Asks the file system, because a user in a container may have no name. */
+    private static UserPrincipal currentUser(Path temporary) throws IOException {
+        Path probe = Files.createTempFile(temporary, "shoal-owner", null);
+        try {
+            return Files.getOwner(probe);
+        } finally {
+            Files.delete(probe);
+        }
     }
 
     private void write(String state, List<ProcessHandle> processes) throws IOException {

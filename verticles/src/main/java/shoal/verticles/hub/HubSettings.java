@@ -7,11 +7,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.web.WebClient;
 
@@ -32,12 +34,12 @@ final class HubSettings {
     }
 
     Path hubCache() {
-        return path(home().resolve("hub"), "HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE");
+        return path(() -> home().resolve("hub"), "HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE");
     }
 
     /** The place that the hub's client sets aside for what other programs derive from downloads. */
     Path conversionCache() {
-        return path(home().resolve("assets"), "HF_ASSETS_CACHE", "HUGGINGFACE_ASSETS_CACHE")
+        return path(() -> home().resolve("assets"), "HF_ASSETS_CACHE", "HUGGINGFACE_ASSETS_CACHE")
                 .resolve("shoal");
     }
 
@@ -67,8 +69,10 @@ final class HubSettings {
         }
         String token = first("HF_TOKEN", "HUGGING_FACE_HUB_TOKEN");
         String source = "HF_TOKEN";
-        Path file = path(home().resolve("token"), "HF_TOKEN_PATH");
-        if (token.isEmpty() && Files.isRegularFile(file)) {
+        boolean hasPlace = Home.of(environment).directory() != null
+                || !first("HF_TOKEN_PATH", "HF_HOME", "XDG_CACHE_HOME").isEmpty();
+        Path file = hasPlace ? path(() -> home().resolve("token"), "HF_TOKEN_PATH") : null;
+        if (token.isEmpty() && file != null && Files.isRegularFile(file)) {
             token = TextFile.read(file).strip();
             source = file.toString();
         }
@@ -93,19 +97,23 @@ final class HubSettings {
     }
 
     private Path home() {
-        return path(path(Path.of(userHome(), ".cache"), "XDG_CACHE_HOME").resolve("huggingface"), "HF_HOME");
+        return path(() -> userCache().resolve("huggingface"), "HF_HOME");
     }
 
-    private String userHome() {
-        return first("HOME").isEmpty() ? System.getProperty("user.home") : first("HOME");
+    private Path userCache() {
+        return path(
+                () -> Home.of(environment)
+                        .require("set HF_HOME to a folder for models")
+                        .resolve(".cache"),
+                "XDG_CACHE_HOME");
     }
 
-    private Path path(Path fallback, String... variables) {
-        String text = first(variables).replaceFirst("^~(?=/|$)", Matcher.quoteReplacement(userHome()));
+    private Path path(Supplier<Path> fallback, String... variables) {
+        String text = Home.of(environment).expand(first(variables));
         String expanded = VARIABLE.matcher(text)
                 .replaceAll(found -> Matcher.quoteReplacement(
                         environment.getOrDefault(found.group(found.group(1) == null ? 2 : 1), found.group())));
-        return text.isEmpty() ? fallback : Path.of(expanded).toAbsolutePath();
+        return text.isEmpty() ? fallback.get() : Path.of(expanded).toAbsolutePath();
     }
 
     private Duration seconds(String variable, int fallback) {

@@ -16,6 +16,7 @@ import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
+import shoal.verticles.config.Home;
 import shoal.verticles.web.Retries;
 
 /**
@@ -161,7 +162,7 @@ public final class ModelResolver {
 
     private static @Nullable Path existing(String name) throws AccessDeniedException {
         try {
-            Path path = Path.of(name);
+            Path path = Home.path(name);
             path.getFileSystem().provider().checkAccess(path);
             return name.isEmpty() ? null : path;
         } catch (AccessDeniedException forbidden) {

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,6 +19,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 
 class ProfileReaderTest {
+    private final List<String> warnings = new ArrayList<>();
+
     @TempDir
     Path directory;
 
@@ -115,5 +118,72 @@ class ProfileReaderTest {
                 ProfileException.class,
                 () -> new ProfileReader().set("quic.prt=1").read());
         assertTrue(unknown.getMessage().startsWith("--set quic.prt: quic.prt is no key"), unknown.getMessage());
+    }
+
+    private Profile read(String json) throws IOException {
+        return new ProfileReader(Home.of("/home/ann", "?"), warnings::add)
+                .file(Files.writeString(directory.resolve("p.json"), json))
+                .read();
+    }
+
+    @Test
+    void aTildeIsTheHomeDirectoryInEveryPathAndNowhereElse() throws IOException {
+        Profile profile = read("""
+                {"cluster": {"name": "~/n", "secretFile": "~/s"}, "api": {"keyFile": "~\\keys\\new"},
+                 "store": {"directory": "~", "shardsDirectory": "~/a", "seedDirectory": "~/b", "lookIn": ["~/c", "~d", "e/~"]}}""");
+        assertEquals(
+                new Profile.Store("/home/ann", "/home/ann/a", "/home/ann/b", 0, List.of("/home/ann/c", "~d", "e/~")),
+                profile.store());
+        assertEquals("/home/ann/s", profile.cluster().secretFile());
+        assertEquals("/home/ann/keys/new", profile.api().keyFile());
+        assertEquals("~/n", profile.cluster().name());
+    }
+
+    @Test
+    void aUserWithoutAHomeNeedsOneOnlyForATilde() {
+        assertEquals("/home/bo/x", Home.of("", "/home/bo").expand("~/x"));
+        var reader = new ProfileReader(Home.of("", "?"), warnings::add);
+        assertEquals("models_cache", reader.read().store().directory());
+        assertEquals(
+                "this user has no home directory. Set HOME, or write ~/x as a full path.",
+                assertThrows(ProfileException.class, reader.set("store.directory=~/x")::read)
+                        .getMessage());
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"C:\\new\\table", "C:\\users\\Jörg", "D:\\", "D:\\my models\\", "\\\\nas\\films", "models\\new"})
+    void aWindowsPathIsTheSameWithAndWithoutEscapes(String path) throws IOException {
+        for (String written : List.of(path, path.replace("\\", "\\\\").replace("ö", "\\u00f6"))) {
+            Profile profile = read("""
+                    {"store": {"directory": "@", "lookIn": ["@", "a\\"b", "@"]}, "cluster": {"name": "a\\tb"}}""".replace("@", written));
+            assertEquals(path, profile.store().directory());
+            assertEquals(List.of(path, "a\"b", path), profile.store().lookIn());
+            assertEquals("a\tb", profile.cluster().name());
+        }
+    }
+
+    @Test
+    void repeatedSectionsAreMergedAndNamed() throws IOException {
+        Profile profile = read("""
+                {"quic": {"port": 7, "host": "127.0.0.2"}, "shard": {"id": null},
+                 "quic": {"host": "127.0.0.3"}}""");
+        assertEquals(new Endpoint("127.0.0.3", 7), profile.quic().bind());
+        Path file = directory.resolve("p.json");
+        assertEquals(
+                List.of(
+                        file + ": quic stands twice (again in line 2); the keys of both count. Write it once.",
+                        file + ": quic.host stands twice (again in line 2); only the last one counts. Write it once."),
+                warnings);
+    }
+
+    @Test
+    void aMistakeInAReplacedSectionDoesNotKeepTheProfileFromOpening() throws IOException {
+        assertEquals(
+                8,
+                read("{\"quic\": {\"prot\": 7}, \"quic\": {\"port\": 8}}")
+                        .quic()
+                        .port());
+        assertTrue(warnings.getFirst().contains("only the last one counts"), warnings::toString);
     }
 }

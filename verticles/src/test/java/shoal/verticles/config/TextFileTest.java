@@ -22,7 +22,8 @@ class TextFileTest {
     Path directory;
 
     @ParameterizedTest
-    @CsvSource({"UTF-8, false", "UTF-8, true", "UTF-16LE, true", "UTF-16BE, true"})
+    @CsvSource({"UTF-8, false", "UTF-8, true", "UTF-16LE, true", "UTF-16BE, true", "UTF-16LE, false", "UTF-16BE, false"
+    })
     void readsWhatEditorsWrite(Charset charset, boolean mark) throws IOException {
         Path file = directory.resolve("text");
         Files.writeString(file, (mark ? "\uFEFF" : "") + TEXT, charset);

@@ -24,7 +24,8 @@ public record KernelCache(@Nullable Path directory) {
         Path root = named != null && Path.of(named).isAbsolute()
                 ? Path.of(named)
                 : Path.of(System.getProperty("user.home"), ".cache");
-        return new KernelCache(root.resolve("shoal").resolve("kernels"));
+        // The JDK reports "?" as the home of a user id that has no account.
+        return new KernelCache(root.isAbsolute() ? root.resolve("shoal").resolve("kernels") : null);
     }
 
     /** A name for what is made of these: a hash in hexadecimal. */
