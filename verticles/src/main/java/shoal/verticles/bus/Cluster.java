@@ -23,7 +23,7 @@ import io.vertx.core.net.PemKeyCertOptions;
 import io.vertx.core.net.PemTrustOptions;
 import io.vertx.spi.cluster.hazelcast.HazelcastClusterManager;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +41,9 @@ public final class Cluster {
     private static final int BACKUPS = 3;
 
     private static final String TOKEN = "shoal.token";
+    /** The token of a secret's text. Earlier versions check only {@link #TOKEN}, which is that of the file's bytes. */
+    private static final String TEXT_TOKEN = "shoal.token.text";
+
     private static final String NODE = "shoal.node";
 
     private final Vertx vertx;
@@ -123,7 +126,8 @@ public final class Cluster {
         config.getMemberAttributeConfig().setAttribute(NODE, settings.self().toHex());
         if (settings.secret() != null) {
             config.getMemberAttributeConfig()
-                    .setAttribute(TOKEN, settings.secret().joinToken(settings.name()));
+                    .setAttribute(TOKEN, settings.secret().readings().getLast().joinToken(settings.name()))
+                    .setAttribute(TEXT_TOKEN, settings.secret().joinToken(settings.name()));
         }
         var network = config.getNetworkConfig();
         network.setPort(settings.port())
@@ -151,13 +155,17 @@ public final class Cluster {
         options.setClusterPublicHost(settings.host());
         if (settings.secret() != null) {
             var credentials = settings.secret().busCredentials();
+            var trusted = new PemTrustOptions();
+            for (ClusterSecret reading : settings.secret().readings()) {
+                trusted.addCertValue(Buffer.buffer(reading.busCredentials().certificatePem()));
+            }
             options.setSsl(true)
                     .setTrustAll(false)
                     .setClientAuth(ClientAuth.REQUIRED)
                     .setKeyCertOptions(new PemKeyCertOptions()
                             .addKeyValue(Buffer.buffer(credentials.keyPem()))
                             .addCertValue(Buffer.buffer(credentials.certificatePem())))
-                    .setTrustOptions(new PemTrustOptions().addCertValue(Buffer.buffer(credentials.certificatePem())));
+                    .setTrustOptions(trusted);
         }
         return options;
     }
@@ -214,8 +222,11 @@ public final class Cluster {
                     super.validateJoinRequest(message);
                     ClusterSecret secret = settings.secret();
                     if (secret != null && message instanceof JoinRequest request) {
-                        String token = request.getAttributes().get(TOKEN);
-                        if (!Objects.equals(token, secret.joinToken(settings.name()))) {
+                        Map<String, String> shown = request.getAttributes();
+                        if (secret.readings().stream()
+                                .map(reading -> reading.joinToken(settings.name()))
+                                .noneMatch(token ->
+                                        token.equals(shown.get(TOKEN)) || token.equals(shown.get(TEXT_TOKEN)))) {
                             throw new SecurityException(
                                     "the cluster's secret is missing or another one. Set cluster.secretFile to a copy of the cluster's file.");
                         }

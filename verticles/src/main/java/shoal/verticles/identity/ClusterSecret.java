@@ -2,6 +2,7 @@ package shoal.verticles.identity;
 
 import java.io.IOException;
 import java.math.BigInteger;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +15,9 @@ import java.security.cert.X509Certificate;
 import java.security.spec.ECPrivateKeySpec;
 import java.security.spec.ECPublicKeySpec;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Date;
+import java.util.List;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.bouncycastle.asn1.ASN1Encodable;
@@ -36,13 +39,18 @@ import org.bouncycastle.jce.spec.ECNamedCurveParameterSpec;
 import org.bouncycastle.jce.spec.ECNamedCurveSpec;
 import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
 import org.bouncycastle.operator.ContentSigner;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.verticles.config.TextFile;
 
 /**
  * What all machines of a cluster share when it is reachable from elsewhere. From it come the proof in hello and welcome, the
  * token that Hazelcast checks when a member joins, and one key and certificate for the event bus's TLS: the same bytes on every
  * machine, since the signature is deterministic (RFC 6979).
+ *
+ * <p>A text is the same secret however an editor saved it. Earlier versions took the file's bytes, byte-order mark included, so such a
+ * file has two {@linkplain #readings readings}, and a peer may know either.
  */
 public final class ClusterSecret {
     public static final int MIN_BYTES = 16;
@@ -54,7 +62,11 @@ public final class ClusterSecret {
 
     private final byte[] secret;
 
-    private ClusterSecret(byte[] secret) {
+    /** The file's bytes, where they differ from its text. */
+    private final @Nullable ClusterSecret verbatim;
+
+    private ClusterSecret(byte[] secret, @Nullable ClusterSecret verbatim) {
+        this.verbatim = verbatim;
         this.secret = secret;
     }
 
@@ -64,7 +76,7 @@ public final class ClusterSecret {
             throw new IllegalArgumentException("a cluster secret has " + MIN_BYTES + ".." + MAX_BYTES + " bytes, found "
                     + secret.length + ". Make one with: head -c 32 /dev/urandom | base64 > FILE");
         }
-        return new ClusterSecret(secret.clone());
+        return new ClusterSecret(secret.clone(), null);
     }
 
     /** Reads the secret; white space around it does not count. @throws IOException with cause and remedy */
@@ -77,11 +89,33 @@ public final class ClusterSecret {
             throw new IOException("cluster.secretFile " + file + " has more than " + MAX_BYTES + " bytes.");
         }
         try {
-            return of(
-                    Files.readString(file, StandardCharsets.ISO_8859_1).strip().getBytes(StandardCharsets.ISO_8859_1));
+            byte[] saved = Files.readAllBytes(file);
+            ClusterSecret verbatim = of(strip(saved));
+            byte[] text = strip(asPlainText(saved));
+            return text.length < MIN_BYTES || Arrays.equals(text, verbatim.secret)
+                    ? verbatim
+                    : new ClusterSecret(text, verbatim);
         } catch (IllegalArgumentException tooShort) {
             throw new IOException("cluster.secretFile " + file + ": " + tooShort.getMessage(), tooShort);
         }
+    }
+
+    private static byte[] strip(byte[] bytes) {
+        return new String(bytes, StandardCharsets.ISO_8859_1).strip().getBytes(StandardCharsets.ISO_8859_1);
+    }
+
+    /** UTF-8 with line feeds and no mark. Binary data stays as it is. */
+    private static byte[] asPlainText(byte[] saved) {
+        try {
+            return TextFile.decode(saved).replace("\r\n", "\n").getBytes(StandardCharsets.UTF_8);
+        } catch (CharacterCodingException binary) {
+            return saved;
+        }
+    }
+
+    /** This secret, and then the one that earlier versions read from the same file, if it is another. */
+    public List<ClusterSecret> readings() {
+        return verbatim == null ? List.of(this) : List.of(this, verbatim);
     }
 
     /** What only a holder of the secret can say on a connection between these two, in this direction. */
@@ -100,13 +134,14 @@ public final class ClusterSecret {
                 .toHex();
     }
 
-    /** Key and certificate of the event bus as PEM, the same on every machine that has the secret. */
+    /**
+     * Key and certificate of the event bus as PEM. With two readings the key is the first one's and the signature the second one's:
+     * the JDK trusts a certificate that has a trusted subject and key, and also one that a trusted key signed.
+     */
     public BusCredentials busCredentials() {
         try {
             ECNamedCurveParameterSpec curve = ECNamedCurveTable.getParameterSpec(CURVE);
-            BigInteger scalar = new BigInteger(1, derive("shoal bus key").toBytes())
-                    .mod(curve.getN().subtract(BigInteger.ONE))
-                    .add(BigInteger.ONE);
+            BigInteger scalar = busKey(curve);
             var point = curve.getG().multiply(scalar).normalize();
             var parameters = new ECNamedCurveSpec(CURVE, curve.getCurve(), curve.getG(), curve.getN());
             KeyFactory factory = KeyFactory.getInstance("EC");
@@ -126,12 +161,19 @@ public final class ClusterSecret {
                     SubjectPublicKeyInfo.getInstance(publicKey.getEncoded()));
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
             X509Certificate certificate = new JcaX509CertificateConverter()
-                    .getCertificate(builder.build(new DeterministicSigner(scalar, curve)));
+                    .getCertificate(builder.build(
+                            new DeterministicSigner(readings().getLast().busKey(curve), curve)));
             return new BusCredentials(
                     Identity.Pem.write(new JcaPKCS8Generator(privateKey, null)), Identity.Pem.write(certificate));
         } catch (GeneralSecurityException | IOException failure) {
             throw new IllegalStateException("this JDK makes no P-256 key", failure);
         }
+    }
+
+    private BigInteger busKey(ECNamedCurveParameterSpec curve) {
+        return new BigInteger(1, derive("shoal bus key").toBytes())
+                .mod(curve.getN().subtract(BigInteger.ONE))
+                .add(BigInteger.ONE);
     }
 
     private Hash256 derive(String label, byte[]... parts) {

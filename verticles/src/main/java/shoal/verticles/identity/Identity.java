@@ -42,6 +42,7 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
+import shoal.verticles.config.TextFile;
 
 /**
  * A P-256 key pair and its self-signed certificate. (Ed25519 certificates fail in the QUIC library's handshake.) Kept as PEM in
@@ -134,7 +135,7 @@ public final class Identity {
         }
         PrivateKey key = null;
         X509Certificate certificate = null;
-        try (var parser = new PEMParser(new StringReader(Files.readString(file)))) {
+        try (var parser = new PEMParser(new StringReader(TextFile.read(file)))) {
             for (Object part = parser.readObject(); part != null; part = parser.readObject()) {
                 if (part instanceof PrivateKeyInfo info) {
                     key = new JcaPEMKeyConverter().getPrivateKey(info);

@@ -50,7 +50,11 @@ final class Greeting {
     // ------------------------------------------------------------------------------------ hello, from who dials
 
     /** Says hello, and completes the promise once the peer has said welcome. */
-    void greet(QuicConnection connection, Endpoint target, Promise<PeerConnection> connected) {
+    void greet(
+            QuicConnection connection,
+            Endpoint target,
+            @Nullable ClusterSecret secret,
+            Promise<PeerConnection> connected) {
         NodeId id = peerId(connection);
         if (id == null) {
             connected.tryFail(new PeerRefusedException(ErrorCode.LOST, target + " showed no certificate."));
@@ -80,8 +84,7 @@ final class Greeting {
                     connection.close();
                 }
             });
-            Hash256 proof =
-                    settings.secret() == null ? Hash256.ZERO : settings.secret().proof(endpoint.nodeId(), id);
+            Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
             var hello = new Frame.Hello(
                     settings.software(), settings.role(), settings.cluster(), endpoint.advertised(), proof);
             stream.write(opening(StreamKind.CONTROL, hello));
@@ -101,8 +104,7 @@ final class Greeting {
                 if (connected.future().isComplete()) { // it came before, or was given up: a peer is taken up once
                     throw new MalformedException("a welcome that nobody waits for");
                 }
-                ClusterSecret secret = settings.secret();
-                if (secret != null && !secret.isProof(welcome.secretProof(), id, endpoint.nodeId())) {
+                if (settings.secret() != null && provenBy(welcome.secretProof(), id) == null) {
                     connected.tryFail(new PeerRefusedException(
                             ErrorCode.SECRET,
                             target + " does not know the secret in cluster.secretFile. Start it with the same file."));
@@ -184,8 +186,8 @@ final class Greeting {
                     "this " + settings.role().text() + " serves cluster '" + settings.cluster() + "', not '"
                             + hello.cluster() + "'. Change cluster.name, or pass --cluster.");
         }
-        ClusterSecret secret = settings.secret();
-        if (secret != null && !secret.isProof(hello.secretProof(), id, endpoint.nodeId())) {
+        ClusterSecret secret = provenBy(hello.secretProof(), id);
+        if (settings.secret() != null && secret == null) {
             return refuse(
                     connection,
                     stream,
@@ -217,6 +219,17 @@ final class Greeting {
         peer.control(stream);
         endpoint.established(peer);
         return peer;
+    }
+
+    /** The reading of our secret that the peer has proven to know, or null. */
+    private @Nullable ClusterSecret provenBy(Hash256 proof, NodeId peer) {
+        ClusterSecret secret = settings.secret();
+        return secret == null
+                ? null
+                : secret.readings().stream()
+                        .filter(reading -> reading.isProof(proof, peer, endpoint.nodeId()))
+                        .findFirst()
+                        .orElse(null);
     }
 
     private @Nullable PeerConnection refuse(

@@ -355,6 +355,20 @@ public final class QuicEndpoint {
         Promise<PeerConnection> connected = loop.promise();
         dialing.put(target, connected.future());
         connected.future().onFailure(_ -> dialing.remove(target, connected.future()));
+        ClusterSecret secret = settings.secret();
+        dial(dialer, target, secret)
+                .recover(failure -> secret != null
+                                && secret.readings().size() > 1
+                                && failure instanceof PeerRefusedException refused
+                                && refused.code() == ErrorCode.SECRET
+                        ? dial(dialer, target, secret.readings().getLast())
+                        : Future.failedFuture(failure))
+                .onComplete(connected);
+        return connected.future();
+    }
+
+    private Future<PeerConnection> dial(UdpTuning.Client dialer, Endpoint target, @Nullable ClusterSecret secret) {
+        Promise<PeerConnection> connected = loop.promise();
         dialer.connect(SocketAddress.inetSocketAddress(target.port(), target.host()))
                 .onFailure(failure -> connected.tryFail(new PeerRefusedException(
                         ErrorCode.LOST,
@@ -362,7 +376,7 @@ public final class QuicEndpoint {
                                 + ". Is it running, and can its UDP port be reached from here?")))
                 .onSuccess(connection -> {
                     dialer.made(connection);
-                    greeting.greet(connection, target, connected);
+                    greeting.greet(connection, target, secret, connected);
                 });
         return connected.future();
     }
