@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
@@ -115,7 +116,7 @@ class HouseTest {
 
         // The shared rooms, each after those it may use.
         may("verticles.config", "codec.base", "codec.wire");
-        may("verticles.identity", "codec.base", "codec.wire");
+        may("verticles.identity", "verticles.config", "codec.base", "codec.wire");
         may(
                 "verticles.store",
                 "bridge.hash",
@@ -259,7 +260,8 @@ class HouseTest {
                 "bench.report",
                 "bench.scale",
                 "bench.serving",
-                "verticles.cli");
+                "verticles.cli",
+                "verticles.config");
         may("bench.report");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
@@ -316,6 +318,7 @@ class HouseTest {
                                         each.getSimpleName().matches(".*(Utils?|Helper|(?<!Trust)Manager|Impl)"))
                                 .map(JavaClass::getName)
                                 .toList()),
+                new Rule("text does not depend on the default locale", HouseTest::defaultLocaleCalls),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
                 alone("Netty", under("io.netty"), "verticles.quic"),
                 alone(
@@ -490,6 +493,29 @@ class HouseTest {
                         .map(Dependency::getDescription)
                         .sorted()
                         .toList());
+    }
+
+    /** Calls and method references that format, parse or fold case, and are given no locale. */
+    private static List<String> defaultLocaleCalls(JavaClasses classes) {
+        Pattern sensitive = Pattern.compile(String.join(
+                "|",
+                "java\\.lang\\.String\\.(format|formatted|toLowerCase|toUpperCase)",
+                "java\\.io\\.(PrintStream|PrintWriter|Console)\\.(format|printf)",
+                "java\\.text\\.(\\w+Format(Symbols)?|Collator)\\.(<init>|get\\w*Instance)",
+                "java\\.text\\.MessageFormat\\.format",
+                "java\\.time\\.format\\.\\w+\\.(ofPattern|ofLocalized\\w+|toFormatter)",
+                "java\\.util\\.((Formatter|Scanner)\\.<init>|Calendar\\.getInstance|Locale\\.getDefault)"));
+        return classes.stream()
+                .filter(each -> !each.getPackageName().endsWith("jmh_generated"))
+                .flatMap(each -> each.getCodeUnitAccessesFromSelf().stream())
+                .filter(call -> sensitive
+                        .matcher(call.getTargetOwner().getName() + "." + call.getName())
+                        .matches())
+                .filter(call -> !call.getTarget().getFullName().contains("java.util.Locale,")
+                        && !call.getTarget().getFullName().endsWith("java.util.Locale)"))
+                .map(call -> call.getDescription())
+                .sorted()
+                .toList();
     }
 
     private static List<String> calls(JavaClasses classes, Predicate<String> forbidden) {

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -229,7 +230,7 @@ final class Rivals {
             throw new IOException("openssl makes no certificate");
         }
         Path settings = work.resolve("nginx.conf");
-        Files.writeString(settings, String.format("""
+        Files.writeString(settings, String.format(Locale.ROOT, """
                         daemon off; master_process off; pid %1$s/nginx.pid; error_log %1$s/nginx.log;
                         events { worker_connections 64; }
                         http { log_format sent '$body_bytes_sent'; access_log %1$s/sent.log sent; sendfile on; client_body_temp_path %1$s; proxy_temp_path %1$s; fastcgi_temp_path %1$s;

@@ -31,4 +31,8 @@ public final class TrespasserManager {
     List<Long> clocks() {
         return List.of(System.nanoTime());
     }
+
+    String inTheDefaultLocale(double number) {
+        return String.format("%f", number);
+    }
 }

@@ -342,6 +342,7 @@ final class DoctorCommand implements Callable<Integer> {
 
     private static void print(Finding finding) {
         System.out.printf(
+                Locale.ROOT,
                 "%-8s %-16s %s%s%n",
                 finding.verdict().name().toLowerCase(Locale.ROOT),
                 finding.what(),

@@ -172,7 +172,10 @@ final class GenerateCommand implements Callable<Integer> {
                 result.put("accepted", generation.accepted());
                 if (!json) {
                     System.err.printf(
-                            "%n%,d of %,d drafted tokens were right", generation.accepted(), generation.drafted());
+                            Locale.ROOT,
+                            "%n%,d of %,d drafted tokens were right",
+                            generation.accepted(),
+                            generation.drafted());
                 }
             }
             if (sampling.logprobs() > 0) {

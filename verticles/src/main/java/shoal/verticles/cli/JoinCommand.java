@@ -3,6 +3,7 @@ package shoal.verticles.cli;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -32,7 +33,7 @@ final class JoinCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        System.out.printf("%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
+        System.out.printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
         return CommandLine.ExitCode.OK;
     }
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
@@ -87,7 +88,7 @@ final class LogitsCommand implements Callable<Integer> {
                         .boxed()
                         .sorted(Comparator.comparingDouble((Integer id) -> -logits[id]))
                         .limit(SHOWN)
-                        .forEach(id -> System.out.printf("%8d  %.6f%n", id, logits[id]));
+                        .forEach(id -> System.out.printf(Locale.ROOT, "%8d  %.6f%n", id, logits[id]));
             }
             return CommandLine.ExitCode.OK;
         }

@@ -116,8 +116,10 @@ final class PlanCommand implements Callable<Integer> {
 
     private static void print(JsonNode plan, PrintStream out) {
         out.printf(
+                Locale.ROOT,
                 "%s, %d layers%n",
-                plan.path("model").asString(), plan.path("layers").asInt());
+                plan.path("model").asString(),
+                plan.path("layers").asInt());
         for (JsonNode stage : plan.path("stages")) {
             out.printf(
                     Locale.ROOT,
@@ -152,6 +154,7 @@ final class PlanCommand implements Callable<Integer> {
                     .forEach(
                             range -> copies.append(copies.isEmpty() ? "" : ", ").append(range(range)));
             out.printf(
+                    Locale.ROOT,
                     "  %-18s %s%s%n",
                     name(node.path("node").asString()),
                     node.path("why").asString(),

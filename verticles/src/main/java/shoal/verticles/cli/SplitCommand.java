@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -48,8 +49,12 @@ final class SplitCommand implements Callable<Integer> {
         ModelManifest manifest = new ModelSplitter().split(Models.resolve(modelName), shards, directory, prefix);
         for (ModelManifest.Shard shard : manifest.shards()) {
             System.out.printf(
+                    Locale.ROOT,
                     "%s  layers %s  %,d bytes  %s%n",
-                    directory.resolve(shard.name()), shard.layers(), shard.size(), shard.infoHash());
+                    directory.resolve(shard.name()),
+                    shard.layers(),
+                    shard.size(),
+                    shard.infoHash());
         }
         System.out.println(directory.resolve(prefix + "vocabulary.gguf"));
         return CommandLine.ExitCode.OK;

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -101,6 +102,7 @@ final class VerifyCommand implements Callable<Integer> {
         String before = "";
         for (SwarmChecks.Row row : rows) {
             out.printf(
+                    Locale.ROOT,
                     "%s %-10s %-" + Math.max(1, width) + "s  %s%n",
                     row.ok() ? "✓" : "✗",
                     row.check().equals(before) ? "" : row.check(),

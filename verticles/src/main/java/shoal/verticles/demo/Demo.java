@@ -153,8 +153,12 @@ public final class Demo {
             return seeds;
         });
         screen.line(String.format(
+                Locale.ROOT,
                 "Shoal: %s in %d shards on %d nodes, %d processes in all",
-                model.getFileName(), options.shards(), options.nodes(), options.nodes() + 2));
+                model.getFileName(),
+                options.shards(),
+                options.nodes(),
+                options.nodes() + 2));
         await(splitting, START_SECONDS, "the model was not split", null);
         Child rendezvous = start("rendezvous", "rendezvous", "--seed-dir", seeds.toString());
         Endpoint bootstrap = endpoint(awaitReady(rendezvous));
@@ -299,8 +303,11 @@ public final class Demo {
         switch (event.path("event").asString()) {
             case "ready" -> {
                 screen.line(String.format(
+                        Locale.ROOT,
                         "       %-12s is up: pid %d, QUIC at %s",
-                        child.name(), child.pid(), event.path("quic").asString()));
+                        child.name(),
+                        child.pid(),
+                        event.path("quic").asString()));
                 ready.computeIfAbsent(child, _ -> new CompletableFuture<>()).complete(event);
             }
             case "swarm_ready" -> {
@@ -341,7 +348,7 @@ public final class Demo {
             }
             stepsSeen[number] = true;
         }
-        screen.line(String.format("%2d/19  %-12s %s", number, child.name(), text));
+        screen.line(String.format(Locale.ROOT, "%2d/19  %-12s %s", number, child.name(), text));
     }
 
     private JsonNode awaitReady(Child child) throws InterruptedException {

@@ -2,6 +2,7 @@ package shoal.verticles.demo;
 
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
+import java.util.Locale;
 import java.util.Map;
 
 /**
@@ -87,7 +88,12 @@ final class Screen {
         int filled = bar.size() == 0 ? BAR_CELLS : (int) (BAR_CELLS * bar.done() / bar.size());
         int percent = bar.size() == 0 ? 100 : (int) (100 * bar.done() / bar.size());
         return String.format(
+                Locale.ROOT,
                 "  %-22s %s%s %3d %%  %s",
-                name, "█".repeat(filled), "░".repeat(BAR_CELLS - filled), percent, bar.note());
+                name,
+                "█".repeat(filled),
+                "░".repeat(BAR_CELLS - filled),
+                percent,
+                bar.note());
     }
 }

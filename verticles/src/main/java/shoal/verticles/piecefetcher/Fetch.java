@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiFunction;
@@ -419,7 +420,7 @@ final class Fetch implements Sources.Listener {
                 step(
                         10,
                         "metadata of " + checked.name() + " from " + source + ": "
-                                + String.format("%,d", checked.length()) + " bytes in "
+                                + String.format(Locale.ROOT, "%,d", checked.length()) + " bytes in "
                                 + checked.pieces().count() + " pieces of " + checked.pieceLength() / 1024 + " KiB");
                 accept(checked);
             } else {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Stream;
 import shoal.bridge.model.ModelFile;
@@ -119,8 +120,8 @@ public final class FileWriter {
         while (target.hasRemaining()) {
             int count = channel.read(target, at);
             if (count < 0) {
-                throw new IOException(file + " ends at byte " + String.format("%,d", at) + ", more was expected there."
-                        + " It has changed; start again.");
+                throw new IOException(file + " ends at byte " + String.format(Locale.ROOT, "%,d", at)
+                        + ", more was expected there." + " It has changed; start again.");
             }
             at += count;
         }
@@ -145,12 +146,15 @@ public final class FileWriter {
         long found = Files.getFileStore(directory).getUsableSpace();
         if (found - promised < needed) {
             throw new IOException(String.format(
+                    Locale.ROOT,
                     "%s needs %,d bytes in %s, which has %,d free%s. Make room there or choose another directory.",
                     what,
                     needed,
                     directory,
                     found,
-                    promised == 0 ? "" : String.format(", and %,d of them are for files that are coming", promised)));
+                    promised == 0
+                            ? ""
+                            : String.format(Locale.ROOT, ", and %,d of them are for files that are coming", promised)));
         }
     }
 }
