@@ -735,6 +735,10 @@ public sealed interface Frame {
             this(prompt, maxTokens, sampling, List.of());
         }
 
+        public Generate withSampling(Sampling other) {
+            return new Generate(prompt, maxTokens, other, stop);
+        }
+
         @Override
         public FrameType type() {
             return FrameType.GENERATE;
@@ -845,6 +849,22 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.PLAN;
+        }
+    }
+
+    /** Asks which sampling settings the coordinator's model recommends. */
+    record AskSampling() implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.ASK_SAMPLING;
+        }
+    }
+
+    /** The answer to {@link AskSampling}. */
+    record SamplingDefaults(SamplingValues recommended) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.SAMPLING_DEFAULTS;
         }
     }
 

@@ -2,6 +2,7 @@ package shoal.codec.wire;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -292,6 +293,8 @@ public final class FrameDecoder {
                         c.readVarint("total micros", 0, Varint.MAX));
             case ASK_PLAN -> new Frame.AskPlan((int) c.readVarint("sequences", 0, Frame.AskPlan.MAX_SEQUENCES + 1) - 1);
             case PLAN -> new Frame.Plan(c.readText("plan", Frame.Plan.MAX_BYTES));
+            case ASK_SAMPLING -> new Frame.AskSampling();
+            case SAMPLING_DEFAULTS -> new Frame.SamplingDefaults(readSamplingValues(c));
             case BEAT -> new Frame.Beat(readEpoch(c), c.readInt("number"));
             case BEAT_BACK ->
                 new Frame.BeatBack(
@@ -378,6 +381,16 @@ public final class FrameDecoder {
                 5,
                 () -> new TokenLogprob(
                         (int) c.readVarint("token", 0, Integer.MAX_VALUE), readFloat(c, "log probability")));
+    }
+
+    private static SamplingValues readSamplingValues(ByteCursor c) {
+        SamplingValues.Setting[] settings = SamplingValues.Setting.values();
+        var values = new HashMap<SamplingValues.Setting, Float>();
+        for (long left = c.readVarint("settings", 0, settings.length); left > 0; left--) {
+            SamplingValues.Setting setting = settings[(int) c.readVarint("setting", 0, settings.length - 1)];
+            values.put(setting, readFloat(c, setting.key()));
+        }
+        return new SamplingValues(values);
     }
 
     private static Sampling readSampling(ByteCursor c) {

@@ -200,6 +200,11 @@ public final class FrameEncoder {
             }
             case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
             case Frame.Plan f -> w.putText(f.json());
+            case Frame.AskSampling _ -> {}
+            case Frame.SamplingDefaults f -> {
+                w.putVarint(f.recommended().values().size());
+                f.recommended().values().forEach((setting, value) -> putFloat(w.putVarint(setting.ordinal()), value));
+            }
             case Frame.Beat f -> w.putInt(f.epoch().number()).putInt(f.number());
             case Frame.BeatBack f ->
                 w.putInt(f.number())

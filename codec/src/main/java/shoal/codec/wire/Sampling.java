@@ -146,6 +146,8 @@ public record Sampling(
      * @param eta how fast it learns
      */
     public record Mirostat(float tau, float eta) {
+        public static final Mirostat DEFAULT = new Mirostat(5, 0.1f);
+
         public Mirostat {
             requireBetween("mirostat tau", tau, 0, 100);
             requireBetween("mirostat eta", eta, 0, 1);

@@ -17,6 +17,7 @@ import java.util.BitSet;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -141,6 +142,9 @@ class FrameTest {
                 new Frame.AskPlan(Frame.AskPlan.AS_CONFIGURED),
                 new Frame.AskPlan(Frame.AskPlan.MAX_SEQUENCES),
                 new Frame.Plan("{}"),
+                new Frame.AskSampling(),
+                new Frame.SamplingDefaults(new SamplingValues(
+                        Map.of(SamplingValues.Setting.TEMP, 0.5f, SamplingValues.Setting.TOP_K, 20f))),
                 new Frame.Beat(new Epoch(3), Integer.MAX_VALUE),
                 new Frame.BeatBack(7, new Epoch(3), Availability.LEAVING, 65_535),
                 new Frame.Relieved(new Epoch(4)),

@@ -239,6 +239,7 @@ public final class ApiVerticle extends VerticleBase {
                 wanted.prompt(),
                 wanted.maxTokens(),
                 wanted.sampling(),
+                wanted.chosen(),
                 wanted.stop(),
                 wanted.logProbabilities(),
                 user(request),

@@ -12,6 +12,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.JsonNode;
@@ -25,6 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param model as the client named it, or null if it did not
  * @param maxTokens 0 for as many as fit
+ * @param chosen the sampling settings that the client gave itself
  * @param usageInStream whether a stream ends with a chunk that counts tokens
  * @param resumable whether a stream goes on for a while when its client is gone, which may come back
  * @param logProbabilities whether each token's log probability is told
@@ -34,6 +36,7 @@ record CompletionRequest(
         Local.Prompt prompt,
         int maxTokens,
         Sampling sampling,
+        SamplingValues chosen,
         List<String> stop,
         boolean stream,
         boolean usageInStream,
@@ -142,6 +145,7 @@ record CompletionRequest(
                 prompt,
                 maxTokens,
                 SamplingFields.read(body, Math.max(0, logProbabilities)),
+                SamplingFields.chosen(body),
                 stop(body.path("stop")),
                 stream,
                 stream && flag(body.path("stream_options"), "include_usage"),
@@ -202,6 +206,7 @@ record CompletionRequest(
                 chat ? new Local.Prompt.Chat(List.of(), null, Map.of()) : new Local.Prompt.Text(""),
                 0,
                 Sampling.GREEDY,
+                SamplingValues.NONE,
                 List.of(),
                 true,
                 json.path("usage").asBoolean(false),

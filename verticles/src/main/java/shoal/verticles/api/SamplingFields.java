@@ -8,6 +8,7 @@ import static shoal.verticles.api.Fields.whole;
 
 import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -15,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.SamplingValues.Setting;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -65,6 +68,28 @@ final class SamplingFields {
         } catch (IllegalArgumentException tooMuch) {
             throw ApiException.refused(String.valueOf(tooMuch.getMessage()));
         }
+    }
+
+    /** The settings that the request chooses itself, which the model's recommendations must not replace. Call after {@link #read}. */
+    static SamplingValues chosen(ObjectNode body) {
+        var values = new EnumMap<Setting, Float>(Setting.class);
+        for (Setting setting : Setting.values()) {
+            JsonNode value = body.path(field(setting));
+            if (isGiven(value)) {
+                values.put(setting, (float) value.asDouble());
+            }
+        }
+        return new SamplingValues(values);
+    }
+
+    private static String field(Setting setting) {
+        return switch (setting) {
+            case TEMP -> "temperature";
+            case PENALTY_LAST_N -> "repeat_last_n";
+            case PENALTY_REPEAT -> "repeat_penalty";
+            case TOP_K, TOP_P, MIN_P, XTC_PROBABILITY, XTC_THRESHOLD, MIROSTAT, MIROSTAT_TAU, MIROSTAT_ETA ->
+                setting.key();
+        };
     }
 
     /** Steps of llama.cpp's server that would change the answer; clients may send the values that turn them off. */

@@ -13,6 +13,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
@@ -246,6 +247,7 @@ public sealed interface Local {
      *
      * @param id chosen by who asks
      * @param maxTokens at most so many; 0 for as many as the context has room for
+     * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
      * @param chances whether each token's log probability is told
      * @param user who asks: generations of one user share what others leave
@@ -256,6 +258,7 @@ public sealed interface Local {
             Prompt prompt,
             int maxTokens,
             Sampling sampling,
+            SamplingValues chosen,
             List<String> stop,
             boolean chances,
             String user,

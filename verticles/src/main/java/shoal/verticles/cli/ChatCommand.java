@@ -94,11 +94,12 @@ final class ChatCommand implements Callable<Integer> {
         if (tokens < 1) {
             throw new IllegalArgumentException("--tokens is " + tokens + ", allowed are 1 or more");
         }
-        Sampling sampling = samplingOptions.sampling(json);
+        Sampling asked = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
         Path model = Models.resolve(modelName);
         try (LocalModel local = computeOptions.open(model, (_, _) -> tokens);
-                Drafter drafter = draftOptions.open(local, sampling, computeOptions, tokens);
+                Drafter drafter = draftOptions.open(
+                        local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
             ChatPrompt prompt;
             try {
@@ -113,6 +114,7 @@ final class ChatCommand implements Callable<Integer> {
                         + "Ctrl-D or /quit ends.");
             }
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
+            Sampling sampling = samplingOptions.withRecommended(asked, local.header());
             var conversation = new Conversation(local.generator(), context, contextLength, prompt, sampling, drafter);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
                 converse(conversation, in);

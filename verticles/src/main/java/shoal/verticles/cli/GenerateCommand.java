@@ -149,11 +149,16 @@ final class GenerateCommand implements Callable<Integer> {
         return (long) ids.length + tokens;
     }
 
-    private Map<String, Object> here(PrintStream out, Sampling sampling) throws IOException {
+    private Map<String, Object> here(PrintStream out, Sampling asked) throws IOException {
         requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
         Path model = Models.resolve(Objects.requireNonNull(where.model));
         try (LocalModel local = computeOptions.open(model, this::positions);
-                Drafter drafter = draftOptions.open(local, sampling, computeOptions, (long) ids.length + tokens)) {
+                Drafter drafter = draftOptions.open(
+                        local,
+                        samplingOptions.withRecommended(asked, local.header()),
+                        computeOptions,
+                        (long) ids.length + tokens)) {
+            Sampling sampling = samplingOptions.withRecommended(asked, local.header());
             LocalGenerator generator = local.generator();
             Tokenizer tokenizer = generator.tokenizer();
             var request = new GenerationRequest(ids, tokens, sampling, stops(), drafter, contextShift);
@@ -198,6 +203,7 @@ final class GenerateCommand implements Callable<Integer> {
             var answer = client.generate(
                     Arrays.stream(at.split(",")).map(Endpoint::parse).toList(),
                     new Frame.Generate(prompt, tokens, sampling, stops()),
+                    samplingOptions.chosen(),
                     text -> show(out, text));
             var result = result(answer.promptTokens(), answer.tokens(), answer.text());
             result.put("stopped", answer.stopped().name().toLowerCase(Locale.ROOT));

@@ -3,16 +3,24 @@ package shoal.verticles.cli;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.SamplingValues.Setting;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.TextFile;
@@ -21,11 +29,16 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** How tokens are chosen, as options. */
 final class SamplingOptions {
+    @Spec(Spec.Target.MIXEE)
+    @SuppressWarnings("NullAway.Init")
+    private CommandSpec command;
+
     @Option(
             names = "--temperature",
             defaultValue = "0",
             paramLabel = "T",
-            description = "0 takes the likeliest token (default: ${DEFAULT-VALUE}).")
+            description = "0 takes the likeliest token (default: ${DEFAULT-VALUE}). In generate and chat, sampling"
+                    + " settings that the model file recommends replace the defaults.")
     private float temperature;
 
     @Option(names = "--top-k", defaultValue = "0", paramLabel = "K", description = "Keep the K likeliest, 0 for all.")
@@ -235,6 +248,33 @@ final class SamplingOptions {
                     "--logprobs needs --json, of generate or chat: plain text has no room for them");
         }
         return sampling;
+    }
+
+    /** The settings given on the command line, which the model's recommendations must not replace. */
+    SamplingValues chosen() {
+        var values = new EnumMap<Setting, Float>(Setting.class);
+        for (Setting setting : Setting.values()) {
+            OptionSpec given = command.commandLine().getParseResult().matchedOption(option(setting));
+            if (given != null) {
+                values.put(setting, given.<Number>getValue().floatValue());
+            }
+        }
+        return new SamplingValues(values);
+    }
+
+    /** The sampling with the model's recommendations for the options that were not given. */
+    Sampling withRecommended(Sampling sampling, Gguf model) {
+        return chosen().over(RecommendedSampling.of(model)).applyTo(sampling);
+    }
+
+    private static String option(Setting setting) {
+        return switch (setting) {
+            case TEMP -> "--temperature";
+            case PENALTY_LAST_N -> "--repeat-last-n";
+            case PENALTY_REPEAT -> "--repeat-penalty";
+            case TOP_K, TOP_P, MIN_P, XTC_PROBABILITY, XTC_THRESHOLD, MIROSTAT, MIROSTAT_TAU, MIROSTAT_ETA ->
+                "--" + setting.key().replace('_', '-');
+        };
     }
 
     private List<Sampling.Bias> biases() {

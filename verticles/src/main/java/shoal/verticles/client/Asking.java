@@ -15,6 +15,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.quic.FrameStream;
@@ -38,7 +39,8 @@ final class Asking {
 
     private final Vertx vertx;
     private final QuicEndpoint endpoint;
-    private final Frame.Generate request;
+    private final Frame.Generate original;
+    private final @Nullable SamplingValues chosen;
     private final Consumer<String> heard;
     private final Promise<GenerateClient.Answer> whole = Promise.promise();
     private final List<Frame.GeneratedToken> pieces = new ArrayList<>();
@@ -52,15 +54,25 @@ final class Asking {
     private long heardNanos = System.nanoTime();
     private int turn;
 
+    /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
+    private Frame.Generate request;
+
     /** A way to somebody who may go on. */
     private interface Other {
         Future<PeerConnection> connect();
     }
 
-    Asking(Vertx vertx, QuicEndpoint endpoint, Frame.Generate request, Consumer<String> heard) {
+    Asking(
+            Vertx vertx,
+            QuicEndpoint endpoint,
+            Frame.Generate request,
+            @Nullable SamplingValues chosen,
+            Consumer<String> heard) {
         this.vertx = vertx;
         this.endpoint = endpoint;
+        this.original = request;
         this.request = request;
+        this.chosen = chosen;
         this.heard = heard;
     }
 
@@ -79,7 +91,8 @@ final class Asking {
     private void askFirst(List<Endpoint> coordinators, int index) {
         boolean last = index + 1 == coordinators.size();
         endpoint.connect(coordinators.get(index))
-                .compose(peer -> learnOthers(peer).compose(_ -> peer.open(StreamKind.GENERATE)))
+                .compose(peer ->
+                        Future.all(learnOthers(peer), learnSampling(peer)).compose(_ -> peer.open(StreamKind.GENERATE)))
                 .onFailure(failure -> {
                     if (last) {
                         whole.tryFail(failure);
@@ -97,6 +110,23 @@ final class Asking {
                     });
                     telling.ask();
                 });
+    }
+
+    private Future<Void> learnSampling(PeerConnection peer) {
+        SamplingValues own = chosen;
+        if (own == null) {
+            return Future.succeededFuture();
+        }
+        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), PATIENCE).transform(answer -> {
+            if (answer.cause() instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY) {
+                return Future.failedFuture(refusal);
+            }
+            // An older coordinator does not know the question and resets the stream.
+            request = answer.result() instanceof Frame.SamplingDefaults(SamplingValues recommended)
+                    ? original.withSampling(own.over(recommended).applyTo(original.sampling()))
+                    : original;
+            return Future.succeededFuture();
+        });
     }
 
     /** The cluster's other coordinators, as the first one knows them. */

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.SamplingValues;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.PeerRefusedException;
@@ -53,7 +54,20 @@ public final class GenerateClient implements AutoCloseable {
      * @throws PeerRefusedException with the coordinator's reason
      */
     public Answer generate(List<Endpoint> coordinators, Frame.Generate request, Consumer<String> heard) {
-        var asking = new Asking(vertx, endpoint, request, heard);
+        return generate(coordinators, request, null, heard);
+    }
+
+    /**
+     * As above, with the sampling that the coordinator's model recommends.
+     *
+     * @param chosen the settings that recommendations must not replace; null to send the request as it is
+     */
+    public Answer generate(
+            List<Endpoint> coordinators,
+            Frame.Generate request,
+            @Nullable SamplingValues chosen,
+            Consumer<String> heard) {
+        var asking = new Asking(vertx, endpoint, request, chosen, heard);
         vertx.runOnContext(_ -> asking.begin(coordinators));
         return Blocking.await(asking.whole());
     }

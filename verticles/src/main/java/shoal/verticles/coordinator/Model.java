@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Presence;
@@ -28,6 +29,7 @@ import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 
 /**
  * What a model's vocabulary file tells, or the header of one that is not split.
@@ -42,6 +44,7 @@ record Model(
         ModelConfig config,
         Tokenizer tokenizer,
         @Nullable ChatTemplate template,
+        SamplingValues recommended,
         String kind,
         long metadataBytes,
         @Nullable Whole whole) {
@@ -63,6 +66,7 @@ record Model(
                     Architectures.config(vocabulary.header()),
                     Tokenizers.of(vocabulary.header()),
                     template(vocabulary),
+                    RecommendedSampling.of(vocabulary.header()),
                     LayerWeights.kind(vocabulary.header()),
                     vocabulary.sizeBytes(),
                     null);
@@ -90,6 +94,7 @@ record Model(
                     config,
                     Tokenizers.of(header),
                     template(whole),
+                    RecommendedSampling.of(header),
                     LayerWeights.kind(header),
                     0,
                     origin);
@@ -113,7 +118,7 @@ record Model(
             throw new IllegalStateException("shards of " + name() + " are files, which can't be cut anew");
         }
         SplitPlan plan = SplitPlanner.plan(file.header(), file.piecesRoot(), file.name(), file.size(), ranges);
-        return new Model(file.manifest(plan), config, tokenizer, template, kind, metadataBytes, file);
+        return new Model(file.manifest(plan), config, tokenizer, template, recommended, kind, metadataBytes, file);
     }
 
     /** Of the file that has the shard, in bytes. */

@@ -20,7 +20,9 @@ import shoal.codec.command.Result;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Addresses;
@@ -101,15 +103,28 @@ final class Requests {
                 .onFailure(failure -> stream.refuse(ErrorCode.NOT_READY, String.valueOf(failure.getMessage())));
     }
 
+    private void tellSampling(FrameStream stream) {
+        try {
+            stream.send(new Frame.SamplingDefaults(serving.get().model().recommended()));
+        } catch (CommandException notReady) {
+            stream.refuse(ErrorCode.NOT_READY, String.valueOf(notReady.getMessage()));
+        }
+    }
+
     private void serve(FrameStream stream) {
         stream.onFrame(frame -> {
+            if (frame instanceof Frame.AskSampling) {
+                tellSampling(stream);
+                return;
+            }
             if (frame instanceof Frame.AskPlan wish) {
                 tellPlan(stream, wish);
                 return;
             }
             if (!(frame instanceof Frame.Generate request)) {
                 stream.refuse(
-                        ErrorCode.UNSUPPORTED, "a coordinator takes GENERATE and ASK_PLAN here, not " + frame.type());
+                        ErrorCode.UNSUPPORTED,
+                        "a coordinator takes GENERATE, ASK_PLAN and ASK_SAMPLING here, not " + frame.type());
                 return;
             }
             long begun = System.nanoTime();
@@ -171,40 +186,27 @@ final class Requests {
         Serving now = serving.get();
         Model model = now.model();
         int context = context(model);
+        Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
         return vertx.executeBlocking(() -> tokens(model, request, context)).map(prompt -> {
             int most = request.maxTokens() == 0 ? context - prompt.size() : request.maxTokens();
             int tokens = Math.min(most, Frame.Generate.MAX_TOKENS);
-            var told = new Told(request, now, new AnswerClock(begun), begin(request, prompt, tokens));
+            var told = new Told(request, now, new AnswerClock(begun), begin(request, sampling, prompt, tokens));
             byId.put(
                     request.id(),
                     generations.run(
-                            model,
-                            now.pipeline(),
-                            prompt,
-                            tokens,
-                            request.sampling(),
-                            MAX_RECOVERIES,
-                            request.user(),
-                            told));
+                            model, now.pipeline(), prompt, tokens, sampling, MAX_RECOVERIES, request.user(), told));
             return new Local.GenerationAccepted(model.name(), prompt.size());
         });
     }
 
     /** @return whether others may go on with it */
-    private boolean begin(Local.StartGeneration request, List<Integer> prompt, int maxTokens) {
+    private boolean begin(Local.StartGeneration request, Sampling sampling, List<Integer> prompt, int maxTokens) {
         String form = request.form();
         if (form == null || !journal.hasRoom(prompt.size(), maxTokens)) {
             return false;
         }
         desk.write(new Frame.JournalBegun(
-                request.id(),
-                form,
-                request.user(),
-                prompt,
-                maxTokens,
-                request.sampling(),
-                request.stop(),
-                request.chances()));
+                request.id(), form, request.user(), prompt, maxTokens, sampling, request.stop(), request.chances()));
         return true;
     }
 
@@ -244,6 +246,7 @@ final class Requests {
                 new Local.Prompt.Text(""),
                 begun.maxTokens(),
                 begun.sampling(),
+                SamplingValues.NONE,
                 begun.stop(),
                 begun.chances(),
                 begun.user(),

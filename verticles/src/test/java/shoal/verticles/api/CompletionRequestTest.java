@@ -6,11 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.EnumMap;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -55,6 +57,29 @@ final class CompletionRequestTest {
         assertEquals(plain, read("""
                 ,"typical_p":null,"mirostat":0,"mirostat_tau":5,"grammar":"","json_schema":null,"logit_bias":null,
                 "response_format":{"type":"text"},"top_n_sigma":-1,"dynatemp_range":0,"ignore_eos":false,"other":1""").sampling());
+    }
+
+    @Test
+    void theModelsRecommendationsFillInWhatTheRequestLeavesOut() {
+        var values = new EnumMap<SamplingValues.Setting, Float>(SamplingValues.Setting.class);
+        float[] numbers = {0.6f, 20, 0.95f, 0.01f, 0.3f, 0.4f, 32, 1.1f, 2, 3, 0.7f};
+        for (SamplingValues.Setting setting : SamplingValues.Setting.values()) {
+            values.put(setting, numbers[setting.ordinal()]);
+        }
+        var recommended = new SamplingValues(values);
+
+        CompletionRequest few = read(",\"top_k\":0,\"top_p\":null,\"mirostat_tau\":4");
+        assertEquals(
+                new Sampling(0.6f, 0, 0.95f, 0.01f, 7)
+                        .withXtc(new Sampling.Xtc(0.3f, 0.4f))
+                        .withPenalties(new Sampling.Penalties(32, 1.1f, 0, 0))
+                        .withMirostat(new Sampling.Mirostat(4, 0.7f)),
+                few.chosen().over(recommended).applyTo(few.sampling()));
+
+        CompletionRequest all = read("""
+                ,"temperature":1,"top_k":0,"top_p":1,"min_p":0,"xtc_probability":0,"xtc_threshold":0.1,
+                "repeat_last_n":64,"repeat_penalty":1,"mirostat":0""");
+        assertEquals(new Sampling(1, 0, 1, 0, 7), all.chosen().over(recommended).applyTo(all.sampling()));
     }
 
     @Test

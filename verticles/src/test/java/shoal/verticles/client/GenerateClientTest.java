@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +25,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
@@ -142,6 +144,35 @@ class GenerateClientTest {
                             throw deaf;
                         })));
         assertEquals(1, heard.size());
+    }
+
+    @Test
+    void theModelsRecommendationsAreAskedForAndAnOlderCoordinatorHasNone() {
+        var recommended =
+                new SamplingValues(Map.of(SamplingValues.Setting.TEMP, 0.5f, SamplingValues.Setting.TOP_K, 20f));
+        assertEquals(
+                new Sampling(0.5f, 0, 1, 0, 0),
+                samplingSent(stream -> stream.send(new Frame.SamplingDefaults(recommended))));
+        assertEquals(Sampling.GREEDY, samplingSent(FrameStream::reset));
+    }
+
+    private Sampling samplingSent(Consumer<FrameStream> askedForDefaults) {
+        var sent = new CompletableFuture<Sampling>();
+        Endpoint standby = listening(stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.NOT_READY, "it stands by")));
+        Endpoint working = listening(stream -> stream.onFrame(frame -> {
+            if (frame instanceof Frame.Generate request) {
+                sent.complete(request.sampling());
+                tellAll(stream, 1);
+            } else {
+                askedForDefaults.accept(stream);
+            }
+        }));
+        client.generate(
+                List.of(standby, working),
+                REQUEST,
+                new SamplingValues(Map.of(SamplingValues.Setting.TOP_K, 0f)),
+                heard::add);
+        return sent.join();
     }
 
     @Test
