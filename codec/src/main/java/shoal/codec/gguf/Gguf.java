@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
@@ -13,7 +14,7 @@ import shoal.codec.base.MalformedException;
  * What the header of a GGUF file says. Immutable; holds no tensor data and no file.
  *
  * <p>The typed look-ups give the key's name with every complaint. A number may be of any integer or floating-point type,
- * since writers differ there.
+ * since writers differ there. A list that repeats one measure for every layer reads as that number.
  */
 public final class Gguf {
     public static final int DEFAULT_ALIGNMENT = 32;
@@ -67,7 +68,7 @@ public final class Gguf {
         TensorInfo tensor = byName.get(name);
         if (tensor == null) {
             throw new MalformedException(
-                    "tensor " + name + " is missing; get the file again, or convert the model anew");
+                    "tensor " + name + " is missing; use another release, or convert the model anew");
         }
         return tensor;
     }
@@ -155,8 +156,27 @@ public final class Gguf {
             case MetadataValue.Int32(int value) -> value;
             case MetadataValue.UInt64(long value) when value >= 0 -> value;
             case MetadataValue.Int64(long value) -> value;
+            case MetadataValue.Array list when list.size() > 0 && isPerLayer(key) -> sameForAllLayers(key);
             case MetadataValue other -> throw wrongType(key, other, "an integer");
         };
+    }
+
+    /** Whether converters may write this measure once for each layer. */
+    private static boolean isPerLayer(String key) {
+        return Stream.of("feed_forward_length", ".head_count", ".head_count_kv", ".expert_used_count")
+                .anyMatch(key::endsWith);
+    }
+
+    private long sameForAllLayers(String key) {
+        long[] values = requiredLongs(key);
+        for (int layer = 1; layer < values.length; layer++) {
+            if (values[layer] != values[0]) {
+                throw new MalformedException(
+                        "metadata key " + key + " is " + values[0] + " for layer 0 and " + values[layer] + " for layer "
+                                + layer + "; models whose layers differ in size are not supported");
+            }
+        }
+        return values[0];
     }
 
     public float requiredFloat(String key) {

@@ -38,7 +38,12 @@ public final class GgufReader {
     public static final int MAX_ALIGNMENT = 1 << 20;
 
     static final int MAGIC = 0x46554747; // "GGUF" read as little-endian
-    private static final String AGAIN = ". Download it again.";
+
+    /** Ends a message about bytes that either the transfer or the publisher may have got wrong. */
+    public static final String DAMAGED =
+            ". If the file's SHA-256 differs from the publisher's, download it again; if not, use another release.";
+
+    private static final String TRUNCATED = ". Download it again.";
     private static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
@@ -75,6 +80,19 @@ public final class GgufReader {
         };
     }
 
+    /** As {@link #read(MemorySegment)}. A refusal begins with the file's name, and tells a {@link RawPart} from a broken download. */
+    public static Gguf read(MemorySegment file, String fileName) {
+        try {
+            return read(file);
+        } catch (MalformedException malformed) {
+            RawPart part = RawPart.of(fileName);
+            String cause = part == null || ForeignFile.of(file) != null
+                    ? malformed.getMessage()
+                    : "this is one part of a file that was cut by bytes. Join all parts first: " + part.joinCommand();
+            throw new MalformedException(fileName + ": " + cause, malformed);
+        }
+    }
+
     /** As {@link #read(MemorySegment)}, for a file of fileSize bytes of which only the first are here. */
     public static Start readStart(MemorySegment firstBytes, long fileSize) {
         try {
@@ -86,7 +104,9 @@ public final class GgufReader {
 
     private Gguf header() {
         if (fileSize < 4 || (bytes.byteSize() >= 4 && bytes.get(INT, 0) != MAGIC)) {
-            throw new MalformedException("this is not a GGUF file: it does not begin with the letters GGUF");
+            ForeignFile other = ForeignFile.of(bytes);
+            throw new MalformedException("this is not a GGUF file: it "
+                    + (other == null ? "does not begin with the letters GGUF" : "is " + other.explanation()));
         }
         position = 4;
         need("version", 4);
@@ -129,7 +149,7 @@ public final class GgufReader {
         int id = takeInt();
         if (id < 0 || id >= MetadataValue.Type.count()) {
             throw new MalformedException("type of metadata key " + key + " at byte " + grouped(position - 4) + " is "
-                    + Integer.toUnsignedString(id) + ", allowed 0.." + (MetadataValue.Type.count() - 1) + AGAIN);
+                    + Integer.toUnsignedString(id) + ", allowed 0.." + (MetadataValue.Type.count() - 1) + DAMAGED);
         }
         return id;
     }
@@ -193,7 +213,7 @@ public final class GgufReader {
             when value >= 1 && value <= MAX_ALIGNMENT && Long.bitCount(value) == 1 -> (int) value;
             case MetadataValue other ->
                 throw new MalformedException("general.alignment is " + other + ", allowed are powers of two of 1.."
-                        + grouped(MAX_ALIGNMENT) + " as UInt32" + AGAIN);
+                        + grouped(MAX_ALIGNMENT) + " as UInt32" + DAMAGED);
         };
     }
 
@@ -205,7 +225,7 @@ public final class GgufReader {
             String name = takeText("name of tensor " + i, MAX_TENSOR_NAME_BYTES);
             if (!names.add(name)) {
                 throw new MalformedException(
-                        "tensor " + name + " at byte " + grouped(start) + " is there twice" + AGAIN);
+                        "tensor " + name + " at byte " + grouped(start) + " is there twice" + DAMAGED);
             }
             tensors.add(tensor(name, alignment));
         }
@@ -218,7 +238,7 @@ public final class GgufReader {
         if (dimensionCount < 0 || dimensionCount > TensorInfo.MAX_DIMENSIONS) {
             throw new MalformedException(
                     "tensor " + name + " has " + Integer.toUnsignedString(dimensionCount) + " dimensions at byte "
-                            + grouped(position - 4) + ", allowed 0.." + TensorInfo.MAX_DIMENSIONS + AGAIN);
+                            + grouped(position - 4) + ", allowed 0.." + TensorInfo.MAX_DIMENSIONS + DAMAGED);
         }
         need("dimensions of " + name, 8L * dimensionCount + 4 + 8);
         var dimensions = new ArrayList<Long>();
@@ -236,18 +256,18 @@ public final class GgufReader {
         long offset = takeLong();
         if (offset < 0 || (offset & (alignment - 1)) != 0) {
             throw new MalformedException("tensor " + name + " has offset " + Long.toUnsignedString(offset) + " at byte "
-                    + grouped(position - 8) + ", allowed are multiples of " + alignment + AGAIN);
+                    + grouped(position - 8) + ", allowed are multiples of " + alignment + DAMAGED);
         }
         try {
             return new TensorInfo(name, dimensions, type, offset);
         } catch (ArithmeticException tooBig) {
             throw new MalformedException(
                     "tensor " + name + " has dimensions " + dimensions + " at byte " + grouped(start)
-                            + ", their product passes 2^63 - 1" + AGAIN,
+                            + ", their product passes 2^63 - 1" + DAMAGED,
                     tooBig);
         } catch (IllegalArgumentException refused) {
             throw new MalformedException(
-                    "tensor " + refused.getMessage() + " (byte " + grouped(start) + ")" + AGAIN, refused);
+                    "tensor " + refused.getMessage() + " (byte " + grouped(start) + ")" + DAMAGED, refused);
         }
     }
 
@@ -260,15 +280,15 @@ public final class GgufReader {
             if (tensor.offset() < end) {
                 throw new MalformedException("tensor " + tensor.name() + " begins at byte "
                         + grouped(dataOffset + tensor.offset()) + " but " + before + " ends at byte "
-                        + grouped(dataOffset + end) + AGAIN);
+                        + grouped(dataOffset + end) + DAMAGED);
             }
             long size = tensor.sizeBytes();
             if (tensor.offset() > fileSize - dataOffset || size > fileSize - dataOffset - tensor.offset()) {
                 String last = tensor.offset() > Long.MAX_VALUE - dataOffset - size
                         ? "past 2^63"
                         : "at byte " + grouped(dataOffset + tensor.offset() + size);
-                throw new MalformedException(
-                        "tensor " + tensor.name() + " ends " + last + " but the file has " + grouped(fileSize) + AGAIN);
+                throw new MalformedException("tensor " + tensor.name() + " ends " + last + " but the file has "
+                        + grouped(fileSize) + TRUNCATED);
             }
             end = tensor.offset() + size;
             before = tensor.name();
@@ -279,7 +299,7 @@ public final class GgufReader {
         byte value = takeByte();
         if (value != 0 && value != 1) {
             throw new MalformedException("boolean in metadata key " + key + " at byte " + grouped(position - 1) + " is "
-                    + (value & 0xff) + ", allowed 0..1" + AGAIN);
+                    + (value & 0xff) + ", allowed 0..1" + DAMAGED);
         }
         return value == 1;
     }
@@ -289,14 +309,14 @@ public final class GgufReader {
         long length = skipText(what);
         if (length > maxBytes) {
             throw new MalformedException(what + " at byte " + grouped(start) + " has " + grouped(length)
-                    + " bytes, allowed 0.." + grouped(maxBytes) + AGAIN);
+                    + " bytes, allowed 0.." + grouped(maxBytes) + DAMAGED);
         }
         byte[] utf8 = new byte[(int) length];
         MemorySegment.copy(bytes, ValueLayout.JAVA_BYTE, start + 8, utf8, 0, utf8.length);
         try {
             return utf8Decoder.decode(ByteBuffer.wrap(utf8)).toString();
         } catch (CharacterCodingException notUtf8) {
-            throw new MalformedException(what + " at byte " + grouped(start + 8) + " is not UTF-8" + AGAIN, notUtf8);
+            throw new MalformedException(what + " at byte " + grouped(start + 8) + " is not UTF-8" + DAMAGED, notUtf8);
         }
     }
 
@@ -318,7 +338,7 @@ public final class GgufReader {
         long count = takeLong();
         if (count < 0 || count > max) {
             throw new MalformedException(what + " at byte " + grouped(position - 8) + " is "
-                    + Long.toUnsignedString(count) + ", allowed 0.." + grouped(max) + AGAIN);
+                    + Long.toUnsignedString(count) + ", allowed 0.." + grouped(max) + DAMAGED);
         }
         if (count * minSizeEach > limit - position) {
             throw pastEnd(what, grouped(count) + " entries");
@@ -339,9 +359,8 @@ public final class GgufReader {
     private MalformedException pastEnd(String what, String needed) {
         return new MalformedException(what + " needs " + needed + " at byte " + grouped(position)
                 + (limit < fileSize
-                        ? " but a header has at most " + grouped(MAX_HEADER_BYTES) + " bytes"
-                        : " but the file has " + grouped(fileSize) + " bytes")
-                + AGAIN);
+                        ? " but a header has at most " + grouped(MAX_HEADER_BYTES) + " bytes" + DAMAGED
+                        : " but the file has " + grouped(fileSize) + " bytes" + TRUNCATED));
     }
 
     private byte takeByte() {

@@ -76,7 +76,7 @@ final class BpeModel {
             int joined = tokens.id(String.join("", parts));
             if (parts.length != 2 || left < 0 || right < 0 || joined < 0) {
                 throw new MalformedException("the tokenizer's merge '" + JsonValue.shorten(merges.get(rank))
-                        + "' does not join two of its tokens to a third. Download its files again.");
+                        + "' does not join two of its tokens to a third." + CheckpointFiles.USE_GGUF);
             }
             pairs[2 * rank] = left;
             pairs[2 * rank + 1] = right;

@@ -20,7 +20,7 @@ final class ChatTemplates {
             String template = folder.text(CheckpointFiles.TEMPLATE_JINJA);
             if (template.isBlank()) {
                 throw new MalformedException(
-                        CheckpointFiles.TEMPLATE_JINJA + " is empty. Download it again, or delete it.");
+                        CheckpointFiles.TEMPLATE_JINJA + " is empty. Delete it, or put the model's template into it.");
             }
             keys.put(KEY, new MetadataValue.Text(template));
             return;

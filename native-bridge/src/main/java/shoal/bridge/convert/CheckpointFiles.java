@@ -29,9 +29,6 @@ final class CheckpointFiles {
     /** The remedy for weights that another tool has quantised. */
     static final String USE_ORIGINAL = " Use the original 16-bit model, or a GGUF release of it.";
 
-    /** The remedy for a damaged file. */
-    static final String DOWNLOAD_AGAIN = " Download the file again.";
-
     private static final String SINGLE = "model.safetensors";
     private static final String INDEX = "model.safetensors.index.json";
     private static final Pattern PLAIN_NAME = Pattern.compile("[^/\\\\:\\p{Cc}]{1,240}\\.safetensors");
@@ -105,7 +102,7 @@ final class CheckpointFiles {
             }
         }
         if (parts.isEmpty()) {
-            throw new MalformedException(INDEX + " lists no weights." + DOWNLOAD_AGAIN);
+            throw new MalformedException(INDEX + " lists no weights." + USE_GGUF);
         }
         Set<String> present = Set.copyOf(names);
         for (String part : parts) {

@@ -2,22 +2,21 @@ package shoal.bridge.convert;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.ForeignFile;
 
 /** Reads the files of a checkpoint, and recognises what an unfinished download leaves in their place. */
 final class CheckpointFolder {
     /** Gemma 3's tokenizer.json, the largest of the supported families, has 32 MiB. */
     static final int MAX_DESCRIPTION_BYTES = 64 << 20;
-
-    private static final byte[] LFS_POINTER = "version https://git-lfs".getBytes(StandardCharsets.US_ASCII);
 
     private final Path folder;
     private final List<String> description;
@@ -41,18 +40,18 @@ final class CheckpointFolder {
         return description.contains(name);
     }
 
-    /** The path of a regular file that is neither a Git LFS pointer nor a dangling link. */
+    /** The path of a regular file that is neither a download's stand-in, such as a Git LFS pointer, nor a dangling link. */
     Path file(String name) throws IOException {
         Path file = folder.resolve(name);
         if (!Files.isRegularFile(file)) {
             throw new MalformedException(name
                     + (Files.isSymbolicLink(file) ? " is a link to no file." : " is not a regular file.")
-                    + CheckpointFiles.DOWNLOAD_AGAIN);
+                    + " Put the file itself there.");
         }
         try (InputStream in = Files.newInputStream(file)) {
-            if (Arrays.equals(in.readNBytes(LFS_POINTER.length), LFS_POINTER)) {
-                throw new MalformedException(
-                        name + " is a Git LFS pointer, not the file itself. Run 'git lfs pull' in the model's folder.");
+            ForeignFile other = ForeignFile.of(MemorySegment.ofArray(in.readNBytes(ForeignFile.START_BYTES)));
+            if (other != null && other != ForeignFile.SAFETENSORS) {
+                throw new MalformedException(name + " is " + other.explanation());
             }
         }
         return file;

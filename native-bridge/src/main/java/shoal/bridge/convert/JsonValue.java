@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.GgufReader;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.core.json.JsonReadFeature;
@@ -40,7 +41,7 @@ final class JsonValue {
         try {
             JsonNode root = MAPPER.readTree(bytes);
             if (!root.isObject()) {
-                throw new MalformedException(file + " holds no JSON object." + CheckpointFiles.DOWNLOAD_AGAIN);
+                throw new MalformedException(file + " holds no JSON object" + GgufReader.DAMAGED);
             }
             return new JsonValue(null, file, root);
         } catch (JacksonException malformed) {
@@ -48,7 +49,7 @@ final class JsonValue {
             throw new MalformedException(
                     file + " is not valid JSON"
                             + (at == null ? "" : " at line " + at.getLineNr() + ", column " + at.getColumnNr())
-                            + ". Correct the file, or download it again.",
+                            + ". Correct the file; if it is cut short, download it again.",
                     malformed);
         }
     }
@@ -156,7 +157,7 @@ final class JsonValue {
     /** The refusal of a value that no intact file has. */
     MalformedException invalid(String expected) {
         return new MalformedException(
-                path() + " is " + this + ", expected " + expected + ". Correct the file, or download it again.");
+                path() + " is " + this + ", expected " + expected + ". Correct the file, or use a GGUF release.");
     }
 
     /** The refusal of a valid value that Shoal would compute differently from the publisher. */

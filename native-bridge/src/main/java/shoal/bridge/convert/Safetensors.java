@@ -13,6 +13,7 @@ import java.util.Map;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.GgufReader;
 
 /**
  * The tensors of one or more safetensors files. A file is an 8-byte length, a JSON header of that length, and the data, which the
@@ -135,8 +136,7 @@ final class Safetensors implements AutoCloseable {
     }
 
     private static MalformedException damaged(String file, String how) {
-        return new MalformedException(
-                file + " is incomplete or damaged: " + how + "." + CheckpointFiles.DOWNLOAD_AGAIN);
+        return new MalformedException(file + " is incomplete or damaged: " + how + GgufReader.DAMAGED);
     }
 
     List<Tensor> tensors() {

@@ -178,6 +178,6 @@ final class SentencePieceModel {
 
     private static MalformedException damaged() {
         return new MalformedException(
-                "tokenizer.model is not a whole SentencePiece model. Download it again, or add the model's tokenizer.json.");
+                "tokenizer.model is not a whole SentencePiece model. If it is cut short, download it again; else add the model's tokenizer.json.");
     }
 }

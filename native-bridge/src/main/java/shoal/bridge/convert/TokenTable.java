@@ -57,7 +57,7 @@ final class TokenTable {
         }
         if (texts[id] != null) {
             throw new MalformedException(
-                    "the tokenizer gives the id " + id + " to two tokens. Download its files again.");
+                    "the tokenizer gives the id " + id + " to two tokens." + CheckpointFiles.USE_GGUF);
         }
         set(id, text, type);
     }

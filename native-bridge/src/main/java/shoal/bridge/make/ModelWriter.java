@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
@@ -169,7 +170,7 @@ public final class ModelWriter {
                         "tensor " + tensor.name() + " has the value " + values[bad] + " at " + (first + bad)
                                 + (Float.isFinite(values[bad])
                                         ? ", which F16 cannot hold. Choose BF16."
-                                        : "; a model with such weights is damaged, get it again"));
+                                        : "; a model with such weights is damaged" + GgufReader.DAMAGED));
             }
             encoded.clear().limit((int) tensor.type().sizeBytes(count));
             quantizer.quantise(tensor.type(), values, 0, count, MemorySegment.ofBuffer(encoded), 0);

@@ -45,6 +45,11 @@ public record MetadataKeys(Gguf header, String architecture) {
         return value;
     }
 
+    /** As {@link #positive}, for a key that writers set to 0 when they mean to leave it out. */
+    public float positiveUnlessZero(String key, float absent) {
+        return has(key) && header.requiredFloat(name(key)) == 0 ? absent : positive(key, absent);
+    }
+
     public @Nullable String text(String key) {
         return header.text(name(key));
     }

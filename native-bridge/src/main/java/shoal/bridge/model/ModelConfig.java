@@ -47,6 +47,15 @@ public record ModelConfig(
      * @throws MalformedException naming the key, what was found and what is allowed
      */
     public static ModelConfig read(Gguf header) {
+        return read(header, false);
+    }
+
+    /** As {@link #read(Gguf)}, for families whose older files give only the width of all used experts together. */
+    public static ModelConfig readWithSummedExperts(Gguf header) {
+        return read(header, true);
+    }
+
+    private static ModelConfig read(Gguf header, boolean summedExperts) {
         String architecture = header.architecture();
         MetadataKeys keys = MetadataKeys.of(header);
         int layers = keys.bounded("block_count", null, 1, LayerRange.MAX_LAYERS);
@@ -73,6 +82,7 @@ public record ModelConfig(
                     keys.name("rope.dimension_count") + " is " + ropeDimensions + ", allowed are even numbers");
         }
         int experts = keys.bounded("expert_count", 0, 0, MAX_EXPERTS);
+        int expertsUsed = experts == 0 ? 0 : keys.bounded("expert_used_count", null, 1, experts);
         return new ModelConfig(
                 architecture,
                 layers,
@@ -80,21 +90,20 @@ public record ModelConfig(
                 heads,
                 kvHeads,
                 headSize,
-                feedForward(keys, experts),
+                feedForward(keys, expertsUsed, summedExperts),
                 vocabulary(header, keys),
                 keys.bounded("context_length", null, 1, MAX_CONTEXT),
                 normEpsilon(keys),
                 ropeDimensions,
                 keys.positive("rope.freq_base", 10_000f),
                 experts,
-                experts == 0 ? 0 : keys.bounded("expert_used_count", null, 1, experts));
+                expertsUsed);
     }
 
-    private static int feedForward(MetadataKeys keys, int experts) {
-        String key = experts > 0 && keys.has("expert_feed_forward_length")
-                ? "expert_feed_forward_length"
-                : "feed_forward_length";
-        return keys.bounded(key, null, 1, MAX_FEED_FORWARD);
+    private static int feedForward(MetadataKeys keys, int expertsUsed, boolean summedExperts) {
+        int ofExpert = expertsUsed == 0 ? 0 : keys.bounded("expert_feed_forward_length", 0, 0, MAX_FEED_FORWARD);
+        int shares = summedExperts ? Math.max(1, expertsUsed) : 1;
+        return ofExpert > 0 ? ofExpert : keys.bounded("feed_forward_length", null, shares, MAX_FEED_FORWARD) / shares;
     }
 
     /** Of LayerNorm, if the file has no epsilon of RMSNorm. */

@@ -63,9 +63,13 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             List<MemorySegment> mapped = new ArrayList<>();
             List<Gguf> headers = new ArrayList<>();
             for (String part : SplitSet.fileNames(name.toString())) {
+                if (Files.exists(file) && Files.notExists(file.resolveSibling(part))) {
+                    throw new IOException(file.resolveSibling(part)
+                            + " does not exist; all parts of a split set must lie in one folder");
+                }
                 MemorySegment bytes = map(file.resolveSibling(part), arena);
                 mapped.add(bytes);
-                headers.add(header(bytes, part));
+                headers.add(GgufReader.read(bytes, part));
             }
             return open(arena, name.toString(), mapped, headers);
         } catch (Throwable failure) {
@@ -104,7 +108,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             if (!presence.holds(0, Math.min(bytes.byteSize(), 4))) {
                 throw new MalformedException(name + ": the header is not here yet; fetch it first");
             }
-            Gguf header = header(bytes, name);
+            Gguf header = GgufReader.read(bytes, name);
             if (!presence.holds(0, header.dataOffset())) {
                 throw new MalformedException(name + ": only a part of the header is here; fetch the rest of it first");
             }
@@ -136,14 +140,6 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             throw new IOException(file + " does not exist; check the path", missing);
         } catch (IOException unreadable) {
             throw new IOException(file + " can't be read: " + unreadable.getMessage(), unreadable);
-        }
-    }
-
-    private static Gguf header(MemorySegment bytes, String name) {
-        try {
-            return GgufReader.read(bytes);
-        } catch (MalformedException malformed) {
-            throw new MalformedException(name + ": " + malformed.getMessage(), malformed);
         }
     }
 

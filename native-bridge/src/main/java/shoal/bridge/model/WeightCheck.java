@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.scalar.Dequantizer;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.TensorInfo;
 
 /** Looks for weights that are no numbers. Slow: asked only once results are no numbers either. */
@@ -36,7 +37,7 @@ final class WeightCheck {
             for (int i = 0; i < size; i++) {
                 if (!Float.isFinite(values[i])) {
                     return "tensor " + tensor.name() + " has the value " + values[i] + " at " + (from + i)
-                            + "; the file is damaged, get it again";
+                            + "; the file is damaged" + GgufReader.DAMAGED;
                 }
             }
         }

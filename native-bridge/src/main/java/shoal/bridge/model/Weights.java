@@ -15,6 +15,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
 
@@ -84,6 +85,17 @@ public final class Weights {
         return values;
     }
 
+    /** As {@link #vector}, for values first .. first + count - 1 of a vector of this size. */
+    public float[] vectorPart(String name, int size, int first, int count) {
+        float[] part = new float[count];
+        source.whenHere(vectorTensor(name, List.of((long) size)), bytes -> {
+            float[] all = new float[size];
+            read(name, bytes, all);
+            System.arraycopy(all, first, part, 0, count);
+        });
+        return part;
+    }
+
     /** An F32 vector whose numbers are needed now, null if there is no such tensor. */
     public float @Nullable [] optionalNumbers(String name, int size) {
         if (!has(name)) {
@@ -108,7 +120,7 @@ public final class Weights {
         for (int i = 0; i < values.length; i++) {
             if (!Float.isFinite(values[i])) {
                 throw new MalformedException("tensor " + name + " has the value " + values[i] + " at " + i
-                        + "; the file is damaged, get it again");
+                        + "; the file is damaged" + GgufReader.DAMAGED);
             }
         }
     }
@@ -123,7 +135,8 @@ public final class Weights {
         return isExpected(name) ? vector(name, List.of((long) size, (long) experts)) : null;
     }
 
-    private boolean isExpected(String name) {
+    /** Whether the file has this tensor, in this layer or in another. */
+    public boolean isExpected(String name) {
         if (kinds.isEmpty()) {
             header().tensors().forEach(tensor -> kinds.add(kind(tensor.name())));
         }
@@ -180,7 +193,7 @@ public final class Weights {
                     + dimensions
                     + (tokens
                             ? "; the vocabulary has " + dimensions.getLast() + " tokens"
-                            : "; get the file again, or convert the model anew"));
+                            : "; use another release, or convert the model anew"));
         }
         return tensor;
     }

@@ -113,8 +113,8 @@ class HostileModelTest {
         long offset = header.fileOffset(header.requiredTensor(name)) + 4L * at;
         ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).putFloat((int) offset, value);
         Files.write(path, bytes);
-        String said =
-                "tensor " + name + " has the value " + value + " at " + at + "; the file is damaged, get it again";
+        String said = "tensor " + name + " has the value " + value + " at " + at + "; the file is damaged"
+                + GgufReader.DAMAGED;
         var settings = new KernelSettings("scalar", 1);
         try (ModelFile file = ModelFile.open(path);
                 Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
@@ -174,7 +174,7 @@ class HostileModelTest {
                     .toList();
             byte[] start = GgufWriter.write(header.metadata(), others).header();
             assertEquals(
-                    "tensor " + name + " is missing; get the file again, or convert the model anew",
+                    "tensor " + name + " is missing; use another release, or convert the model anew",
                     refusal(java.util.Arrays.copyOf(start, start.length + (int) file.sizeBytes())));
         }
     }

@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import shoal.codec.gguf.RawPart;
 
 /**
  * The GGUF files of a directory, and the reason for each entry that was left out. Symbolic links are followed, and no folder is read
@@ -70,7 +71,12 @@ public final class GgufListing {
         var all = new TreeMap<>(skipped);
         otherFiles.forEach((path, key) -> {
             if (!visited.contains(key)) {
-                all.put(path, "the name does not end in .gguf");
+                RawPart part = RawPart.of(String.valueOf(path.getFileName()));
+                all.put(
+                        path,
+                        part == null
+                                ? "the name does not end in .gguf"
+                                : "parts that were cut by bytes must be joined first (" + part.joinCommand() + ")");
             }
         });
         return all;

@@ -25,7 +25,7 @@ import shoal.codec.metainfo.ModelManifest;
 
 /** Cuts a model file into shards and a vocabulary file, and puts shards together again. Blocking. */
 public final class ModelSplitter {
-    private static final String SET_OR_FILE = "(-\\d{5}-of-\\d{5})?\\.gguf$";
+    private static final String SET_OR_FILE = "(?i)(-\\d{5}-of-\\d{5})?\\.gguf$";
 
     private final FileHasher hasher = new FileHasher(BlockHashers.best());
     private final LayoutWriter layouts = new LayoutWriter(hasher);
@@ -98,7 +98,8 @@ public final class ModelSplitter {
             if (verified && !root.equals(joined.piecesRoot().toHex())) {
                 throw new MalformedException("the shards do not give the model that was split: its hash is " + root
                         + ", theirs together " + joined.piecesRoot()
-                        + ". Fetch them again; --unverified joins them all the same.");
+                        + ". A shard is damaged, or the model was not laid out as ggml does it;"
+                        + " --unverified joins them all the same.");
             }
             FileWriter.moveInPlace(temporary, target);
             return joined.length();
@@ -112,9 +113,9 @@ public final class ModelSplitter {
         for (Path file : files) {
             try (Arena arena = Arena.ofConfined();
                     FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
-                headers.add(GgufReader.read(channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena)));
-            } catch (MalformedException malformed) {
-                throw new MalformedException(file.getFileName() + ": " + malformed.getMessage(), malformed);
+                headers.add(GgufReader.read(
+                        channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena),
+                        String.valueOf(file.getFileName())));
             }
         }
         return headers;

@@ -91,7 +91,7 @@ final class ModelCommandsTest {
         assertFalse(inspected.has("name"), inspected.toString());
         assertFalse(inspected.get("runs_here").asBoolean(true), inspected.toString());
         assertTrue(told("inspect " + model)
-                .contains("\nruns here: no\n  tensor blk.1.attn_k_norm.weight is missing; get the file again,"
+                .contains("\nruns here: no\n  tensor blk.1.attn_k_norm.weight is missing; use another release,"
                         + " or convert the model anew\n"));
     }
 

@@ -14,6 +14,10 @@ final class Gemma2Architecture implements Architecture {
     /** The 27 B model scales scores by hidden / heads instead of the head size, and no key says so. */
     private static final int LAYERS_OF_27B = 46;
 
+    // The first converted files lack the keys for the caps that all Gemma 2 models were trained with.
+    private static final float SCORE_CAP = 50;
+    private static final float LOGIT_CAP = 30;
+
     @Override
     public String name() {
         return "gemma2";
@@ -24,7 +28,7 @@ final class Gemma2Architecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         MetadataKeys keys = MetadataKeys.of(weights.header());
         int window = keys.bounded("attention.sliding_window", 4_096, 0, ModelConfig.MAX_CONTEXT);
-        float scoreCap = keys.positive("attn_logit_softcapping", 0f);
+        float scoreCap = keys.positive("attn_logit_softcapping", SCORE_CAP);
         float scale = config.layers() == LAYERS_OF_27B
                 ? (float) (1 / Math.sqrt((double) config.hidden() / config.heads()))
                 : StageBlocks.usualScale(config);
@@ -43,7 +47,7 @@ final class Gemma2Architecture implements Architecture {
             layer.addDelta();
         }
         stage.head();
-        stage.capLogits(keys.positive("final_logit_softcapping", 0f));
+        stage.capLogits(keys.positive("final_logit_softcapping", LOGIT_CAP));
         return stage.build();
     }
 }

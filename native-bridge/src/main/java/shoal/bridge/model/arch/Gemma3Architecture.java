@@ -95,7 +95,7 @@ final class Gemma3Architecture implements Architecture {
             layer.addDelta();
         }
         stage.head();
-        stage.capLogits(keys.positive("final_logit_softcapping", 0f));
+        stage.capLogits(keys.positiveUnlessZero("final_logit_softcapping", 0f));
         return stage.build();
     }
 }

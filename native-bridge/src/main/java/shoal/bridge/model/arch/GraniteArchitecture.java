@@ -25,10 +25,10 @@ final class GraniteArchitecture implements Architecture {
             throw new MalformedException(keys.name("rope.scaling.finetuned")
                     + " is false: Granite models that do not turn positions are not supported");
         }
-        float residual = keys.positive("residual_scale", 1f);
-        Op.Scores scores = Op.Scores.scaled(keys.positive("attention.scale", StageBlocks.usualScale(config)));
+        float residual = keys.positiveUnlessZero("residual_scale", 1f);
+        Op.Scores scores = Op.Scores.scaled(keys.positiveUnlessZero("attention.scale", StageBlocks.usualScale(config)));
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
-        stage.embed(keys.positive("embedding_scale", 1f));
+        stage.embed(keys.positiveUnlessZero("embedding_scale", 1f));
         for (StageBlocks.Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();

@@ -25,7 +25,7 @@ final class Phi3Architecture implements Architecture {
         stage.embed();
         for (StageBlocks.Layer layer : stage.layers()) {
             layer.norm("attn_norm");
-            layer.projectFused();
+            layer.project();
             layer.rope(rope);
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDelta();

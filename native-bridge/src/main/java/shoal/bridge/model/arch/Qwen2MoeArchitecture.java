@@ -8,6 +8,7 @@ import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
 
 /**
  * Qwen 1.5 and 2 with experts: shares as the softmax over all has them, and one more expert that every token goes
@@ -20,10 +21,17 @@ final class Qwen2MoeArchitecture implements Architecture {
     }
 
     @Override
+    public ModelConfig config(Gguf header) {
+        return ModelConfig.readWithSummedExperts(header);
+    }
+
+    @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
-        int sharedWidth = MetadataKeys.of(weights.header())
-                .bounded("expert_shared_feed_forward_length", null, 1, ModelConfig.MAX_FEED_FORWARD);
+        MetadataKeys keys = MetadataKeys.of(weights.header());
+        int stated = keys.bounded("expert_shared_feed_forward_length", 0, 0, ModelConfig.MAX_FEED_FORWARD);
+        int sharedWidth =
+                stated > 0 ? stated : keys.bounded("feed_forward_length", null, 1, ModelConfig.MAX_FEED_FORWARD);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
         for (StageBlocks.Layer layer : stage.layers()) {

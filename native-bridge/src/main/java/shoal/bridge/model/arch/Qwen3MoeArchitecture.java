@@ -7,12 +7,18 @@ import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
 
 /** Qwen 3 with experts, whose shares are made to add up to 1. */
 final class Qwen3MoeArchitecture implements Architecture {
     @Override
     public String name() {
         return "qwen3moe";
+    }
+
+    @Override
+    public ModelConfig config(Gguf header) {
+        return ModelConfig.readWithSummedExperts(header);
     }
 
     @Override

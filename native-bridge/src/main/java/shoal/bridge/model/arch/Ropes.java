@@ -27,7 +27,7 @@ final class Ropes {
             frequencies[i] /= factors[i];
         }
         double magnitude = keys.positive("rope.scaling.attn_factor", 1f);
-        float factor = keys.positive("rope.scaling.factor", keys.positive("rope.scale_linear", 1f));
+        float factor = keys.positiveUnlessZero("rope.scaling.factor", keys.positiveUnlessZero("rope.scale_linear", 1f));
         String type = keys.text("rope.scaling.type");
         switch (type) {
             case "none" -> {}

@@ -154,19 +154,30 @@ final class StageBlocks {
             program.add(runs(delta, name, config.hidden()));
         }
 
-        /** From normed, three matrices, each with its bias where the file has one. */
+        /** From normed, by three matrices or by one with the rows of all three; with biases where the file has them. */
         void project() {
-            linear("attn_q", normed, queries);
-            linear("attn_k", normed, keys);
-            linear("attn_v", normed, values);
+            if (!weights.has(block("attn_q.weight")) && weights.isExpected(block("attn_qkv.weight"))) {
+                fusedPart("attn_q", 0, queries);
+                fusedPart("attn_k", queries.width(), keys);
+                fusedPart("attn_v", queries.width() + keys.width(), values);
+            } else {
+                linear("attn_q", normed, queries);
+                linear("attn_k", normed, keys);
+                linear("attn_v", normed, values);
+            }
         }
 
-        /** From normed, one matrix whose rows are those of queries, keys, values. */
-        void projectFused() {
+        /** Some files fuse the matrices and keep three biases. */
+        private void fusedPart(String name, int firstRow, Slot out) {
             int all = queries.width() + keys.width() + values.width();
-            rows("attn_qkv", all, 0, normed, queries);
-            rows("attn_qkv", all, queries.width(), normed, keys);
-            rows("attn_qkv", all, queries.width() + keys.width(), normed, values);
+            String fusedBias = block("attn_qkv.bias");
+            program.add(new Op.MatMul(
+                    weights.matrixRows(block("attn_qkv.weight"), all, normed.width(), firstRow, out.width()),
+                    weights.isExpected(fusedBias)
+                            ? weights.vectorPart(fusedBias, all, firstRow, out.width())
+                            : weights.optionalVector(block(name + ".bias"), out.width()),
+                    normed,
+                    out));
         }
 
         /** RMS norm over each head of queries and of keys. */
