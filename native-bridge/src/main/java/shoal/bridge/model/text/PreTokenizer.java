@@ -73,7 +73,6 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
                 "llama-v3",
                 "falcon3",
                 "falcon-h1",
-                "pixtral",
                 "midm-2.0",
                 "lfm2",
                 "jina-v5-nano");
@@ -134,7 +133,7 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         define(plain("[\\p{P}$+<=>^~|`]+", GPT2, "[0-9][0-9][0-9]"), "falcon");
         define(plain("[\\p{P}$+<=>^~|]+", GPT2, "\\p{N}+", "[0-9][0-9][0-9]"), "default");
         define(plain(byCase(CONTRACTIONS + "?", "\\p{N}{1,3}")), "gpt-4o", "llama4", "kanana2", "minimax-m2", "talkie");
-        define(new PreTokenizer(compiled(byCase("", "\\p{N}")), true, true), "tekken");
+        define(new PreTokenizer(compiled(byCase("", "\\p{N}")), true, true), "tekken", "pixtral");
     }
 
     private static String cased(String digits) {

@@ -153,7 +153,7 @@ final class Vocabulary {
                 Integer id = ids.get(text);
                 // llama.cpp overrides the file's kind. A converted file's kinds are
                 // the publisher's, for whom "</s>" may be an ordinary HTML tag.
-                if (id != null && (listedEnds == null || kinds[id] == Kind.CONTROL)) {
+                if (id != null && (listedEnds == null || kinds[id] == Kind.CONTROL) && !isHtmlTag(id, defaults)) {
                     kinds[id] = marks == CHANNEL_TEXTS ? Kind.USER_DEFINED : Kind.CONTROL;
                     if (marks == END_TEXTS || marks == FILL_END_TEXTS) {
                         endOfGeneration.add(id);
@@ -182,6 +182,17 @@ final class Vocabulary {
     /** @throws MalformedException if lists differ in length */
     static Vocabulary read(Gguf header, Defaults defaults, @Nullable TokenizerRules rules) {
         return new Vocabulary(header, defaults, rules);
+    }
+
+    /**
+     * Whether this is a {@code </s>} that closes struck-out text, as in Gemma, where llama.cpp would end the reply. An ordinary
+     * byte-pair token of that spelling does not count: word patterns cut the tag apart, so a model never learns to write the token.
+     */
+    private boolean isHtmlTag(int id, Defaults defaults) {
+        boolean ordinary =
+                kinds[id] == Kind.USER_DEFINED || kinds[id] == Kind.NORMAL && defaults.equals(Defaults.SENTENCE_PIECE);
+        boolean pairsWithBegin = beginOfText >= 0 && texts[beginOfText].equals("<s>");
+        return texts[id].equals("</s>") && ordinary && !pairsWithBegin && !endOfGeneration.contains(id);
     }
 
     private float[] sized(String key, float @Nullable [] values) {

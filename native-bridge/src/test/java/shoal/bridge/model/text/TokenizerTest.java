@@ -162,6 +162,27 @@ class TokenizerTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"<bos>, 4, 2, false", "<bos>, 1, 2, false", "<bos>, 3, 2, true", "<bos>, 4, 3, true", "<s>, 4, 2, true"
+    })
+    void theHtmlTagThatLooksLikeAnEndIsNone(String begin, int type, int eos, boolean ends) {
+        var keys = new LinkedHashMap<String, MetadataValue>();
+        keys.put("tokenizer.ggml.model", new MetadataValue.Text("llama"));
+        keys.put("tokenizer.ggml.tokens", MetadataValue.Array.ofTexts(List.of("<unk>", begin, "<eos>", "</s>")));
+        keys.put("tokenizer.ggml.token_type", MetadataValue.Array.ofInts(2, 3, 3, type));
+        keys.put("tokenizer.ggml.eos_token_id", new MetadataValue.UInt32(eos));
+        Tokenizer tokenizer = Tokenizers.of(GgufWriter.write(keys, List.of()).gguf());
+        assertEquals(ends, tokenizer.endOfGeneration().contains(3));
+        assertEquals(ends ? "" : "</s>", new String(tokenizer.bytes(3, false), StandardCharsets.UTF_8));
+    }
+
+    @Test
+    void pixtralCutsWordsWhereTheCaseChanges() {
+        assertEquals(
+                List.of("i", "Phone", " camel", "Case", "1", "2"),
+                PreTokenizer.of("pixtral").split("iPhone camelCase12"));
+    }
+
     private static List<Object> told(Gguf header) {
         Tokenizer tokenizer = Tokenizers.of(header);
         String specials =
