@@ -161,7 +161,7 @@ class HouseTest {
                     "codec.wire");
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
-        may("verticles.pieceserver", "codec.swarm", "codec.metainfo");
+        may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.piecefetcher", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");
         may(

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
 /**
@@ -18,7 +19,7 @@ import shoal.codec.base.MalformedException;
 public final class SplitSet {
     public static final int MAX_FILES = 99_999;
 
-    private static final Pattern NAME = Pattern.compile("(.*)-(\\d{5})-of-(\\d{5})\\.gguf");
+    private static final Pattern NAME = Pattern.compile("(.*)-(\\d{5})(-of-(\\d{5})\\.gguf)", Pattern.CASE_INSENSITIVE);
 
     private final Gguf whole;
     private final List<FileLayout.Source> sources;
@@ -41,15 +42,26 @@ public final class SplitSet {
             return List.of(fileName);
         }
         int number = Integer.parseInt(parts.group(2));
-        int count = Integer.parseInt(parts.group(3));
+        int count = Integer.parseInt(parts.group(4));
         if (number < 1 || number > count) {
             throw new MalformedException(fileName + " is number " + number + " of its set, allowed 1.." + count);
         }
         var names = new ArrayList<String>();
         for (int i = 1; i <= count; i++) {
-            names.add(String.format(Locale.ROOT, "%s-%05d-of-%05d.gguf", parts.group(1), i, count));
+            names.add(String.format(Locale.ROOT, "%s-%05d%s", parts.group(1), i, parts.group(3)));
         }
         return names;
+    }
+
+    /** The name of the set as one file, {@code name.gguf}; null unless fileName is one of several parts. */
+    public static @Nullable String joinedName(String fileName) {
+        Matcher parts = NAME.matcher(fileName);
+        if (!parts.matches()) {
+            return null;
+        }
+        int number = Integer.parseInt(parts.group(2));
+        int count = Integer.parseInt(parts.group(4));
+        return count > 1 && number >= 1 && number <= count ? parts.group(1) + ".gguf" : null;
     }
 
     /** The set that consists of these files, in any order. @throws MalformedException if they don't belong together */

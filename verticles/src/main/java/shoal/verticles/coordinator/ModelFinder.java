@@ -37,7 +37,7 @@ final class ModelFinder {
     }
 
     Future<Model> find() {
-        return findVocabulary(0)
+        return findVocabulary(0, null)
                 .compose(this::fetch)
                 .onSuccess(found -> LOG.info(
                         "model {}: {} layers in {} shards",
@@ -48,7 +48,7 @@ final class ModelFinder {
 
     /** Of an unsplit model the header is enough. */
     private Future<Model> fetch(Frame.FileEntry file) {
-        boolean isCut = !isVocabulary(file.name());
+        boolean isCut = !ModelChoice.isVocabulary(file.name());
         var wish = new Local.FetchFile(
                 trusted(file),
                 file.name(),
@@ -68,24 +68,6 @@ final class ModelFinder {
                         : Model.read(fetched.path())));
     }
 
-    private static boolean isVocabulary(String name) {
-        return name.endsWith("vocabulary.gguf");
-    }
-
-    /** A file that is neither a shard nor a vocabulary file, by its name. */
-    private static boolean mayBeWholeModel(String name) {
-        return name.endsWith(".gguf") && !isVocabulary(name) && !name.matches(".*shard-\\d+\\.gguf");
-    }
-
-    private static boolean isCalled(Frame.FileEntry file, @Nullable String wanted) {
-        return wanted == null
-                || wanted.equals(file.infoHash().toHex())
-                || wanted.equals(file.piecesRoot().toHex())
-                || file.name().equals(wanted)
-                || file.name().equals(wanted + "-vocabulary.gguf")
-                || file.name().equals(wanted + ".gguf");
-    }
-
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */
     private Hash256 trusted(Frame.FileEntry file) {
         boolean byInfoHash =
@@ -94,45 +76,32 @@ final class ModelFinder {
     }
 
     /** The vocabulary file that the profile names, or the only one that a bootstrap seeds; else a model that is not split. */
-    private Future<Frame.FileEntry> findVocabulary(int index) {
+    private Future<Frame.FileEntry> findVocabulary(int index, @Nullable String unjoinedSet) {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         if (index >= bootstrap.size()) {
             return Future.failedFuture(
                     new CommandException(
-                            "no bootstrap seeds a vocabulary file or a model"
-                                    + (profile.coordinator().model() == null
-                                            ? ""
-                                            : " of " + profile.coordinator().model())
-                                    + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
+                            unjoinedSet != null
+                                    ? unjoinedSet
+                                    : "no bootstrap seeds a vocabulary file or a model"
+                                            + (profile.coordinator().model() == null
+                                                    ? ""
+                                                    : " of "
+                                                            + profile.coordinator()
+                                                                    .model())
+                                            + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
         }
         return endpoint.connect(bootstrap.get(index))
                 .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
                 .compose(frame -> {
                     if (!(frame instanceof Frame.FileList(var files))) {
-                        return findVocabulary(index + 1);
+                        return findVocabulary(index + 1, unjoinedSet);
                     }
-                    String wanted = profile.coordinator().model();
-                    var named = files.stream()
-                            .filter(file -> isCalled(file, wanted))
-                            .toList();
-                    var found = named.stream()
-                            .filter(file -> isVocabulary(file.name()))
-                            .toList();
-                    if (found.isEmpty()) {
-                        found = named.stream()
-                                .filter(file -> mayBeWholeModel(file.name()))
-                                .toList();
-                    }
-                    if (found.size() > 1) {
-                        return Future.failedFuture(new CommandException("the bootstrap seeds several models: "
-                                + String.join(
-                                        ", ",
-                                        found.stream()
-                                                .map(Frame.FileEntry::name)
-                                                .toList())
-                                + ". Name one with coordinator.model."));
-                    }
-                    return found.isEmpty() ? findVocabulary(index + 1) : Future.succeededFuture(found.getFirst());
+                    var choice = new ModelChoice(files, profile.coordinator().model());
+                    Frame.FileEntry found = choice.file();
+                    return found != null
+                            ? Future.succeededFuture(found)
+                            : findVocabulary(index + 1, unjoinedSet == null ? choice.unjoinedSet() : unjoinedSet);
                 });
     }
 }

@@ -71,7 +71,8 @@ public final class PieceServerVerticle extends VerticleBase {
                 RateLimit.orUnlimited(profile.upload().bytesPerSecond()),
                 RateLimit.orUnlimited(profile.upload().bytesPerSecondPerPeer()));
         var catalog = new Catalog(vertx, store, bus, profile);
-        var sending = new Uploads(vertx, store, catalog, limits);
+        var sets = new JoinedSets(vertx, store, catalog);
+        var sending = new Uploads(vertx, sets, catalog, limits);
         uploads = sending;
         endpoint.onStream(StreamKind.PIECES, sending::accept);
         bus.answerLocally(Addresses.ASK_UPLOAD, Local.AskUpload.class, sending::ask);
@@ -86,7 +87,8 @@ public final class PieceServerVerticle extends VerticleBase {
         Path tree = seedDirectory == null || directories.isEmpty()
                 ? null
                 : Path.of(seedDirectory).toAbsolutePath().normalize();
-        var looking = new SeedDirectories(vertx, store, catalog, directories, files, tree);
+        var looking = new SeedDirectories(
+                vertx, store, catalog, directories.isEmpty() ? null : sets, directories, files, tree);
         seeds = looking;
         looking.start().onSuccess(_ -> started.tryComplete()).onFailure(started::tryFail);
         return started.future();

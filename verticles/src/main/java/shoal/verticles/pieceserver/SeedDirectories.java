@@ -42,6 +42,7 @@ final class SeedDirectories {
     private final Vertx vertx;
     private final ShardStore store;
     private final Catalog catalog;
+    private final @Nullable JoinedSets sets; // null where only single files are seeded
     private final SeedWatch watch;
     private final @Nullable Path tree;
     private final Map<Path, Metainfo> watched = new HashMap<>();
@@ -55,6 +56,7 @@ final class SeedDirectories {
             Vertx vertx,
             ShardStore store,
             Catalog catalog,
+            @Nullable JoinedSets sets,
             Collection<Path> directories,
             Collection<Path> files,
             @Nullable Path tree) {
@@ -62,6 +64,7 @@ final class SeedDirectories {
         this.vertx = vertx;
         this.store = store;
         this.catalog = catalog;
+        this.sets = sets;
         watch = new SeedWatch(List.copyOf(directories), List.copyOf(files), tree, LOG::info);
     }
 
@@ -71,7 +74,7 @@ final class SeedDirectories {
                     var here = store.list();
                     return new First(here, adopt(watch.first().settled()));
                 })
-                .map(first -> {
+                .compose(first -> {
                     var found = new ArrayList<>(first.here);
                     found.forEach(file -> watched.put(file.path(), file.metainfo()));
                     for (Adopted file : first.adopted) {
@@ -83,8 +86,12 @@ final class SeedDirectories {
                     if (!over) {
                         timer = vertx.setPeriodic(LOOK_MILLIS, _ -> look());
                     }
-                    return null;
+                    return joinSets();
                 });
+    }
+
+    private Future<Void> joinSets() {
+        return sets == null ? Future.succeededFuture() : sets.update(watched);
     }
 
     /** Looks no more: the process may end, and have no workers left. */
@@ -132,6 +139,7 @@ final class SeedDirectories {
                         });
                         result.result().change.gone().forEach(file -> before.add(watched.remove(file)));
                         before.stream().filter(Objects::nonNull).forEach(this::lost);
+                        joinSets();
                     } else {
                         LOG.warn(
                                 "cannot look into the seed directory: {}",

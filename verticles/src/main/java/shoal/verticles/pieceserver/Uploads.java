@@ -28,7 +28,6 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.quic.FrameStream;
 import shoal.verticles.quic.Lease;
-import shoal.verticles.store.ShardStore;
 
 /**
  * Who asks for pieces, and the answers on their way: streams come in, {@link UploadScheduler} decides whose turn it is, pieces are
@@ -42,7 +41,7 @@ final class Uploads {
 
     private final Vertx vertx;
     private final Context vertxContext;
-    private final ShardStore store;
+    private final JoinedSets files;
     private final Catalog catalog;
     private final MachineDriver<UploadScheduler.Input, UploadScheduler.Effect> scheduler;
     private final Map<NodeId, Requester> requesters = new HashMap<>();
@@ -109,10 +108,10 @@ final class Uploads {
         }
     }
 
-    Uploads(Vertx vertx, ShardStore store, Catalog catalog, UploadScheduler.Settings settings) {
+    Uploads(Vertx vertx, JoinedSets files, Catalog catalog, UploadScheduler.Settings settings) {
         this.vertx = vertx;
         vertxContext = vertx.getOrCreateContext();
-        this.store = store;
+        this.files = files;
         this.catalog = catalog;
         scheduler = new MachineDriver<>(
                 vertx, new UploadScheduler(settings), new UploadScheduler.Input.Tick(), this::carryOut);
@@ -334,7 +333,7 @@ final class Uploads {
                 int blocks = Math.min(frameBlocks, asked.blockCount() - block);
                 Lease part = Lease.of((int) request.file.bytesOf(asked.firstBlock() + block, blocks));
                 parts.add(part);
-                store.read(asked.piecesRoot(), asked.firstBlock() + block, blocks, part.bytes());
+                files.read(asked.piecesRoot(), asked.firstBlock() + block, blocks, part.bytes());
             }
             return parts;
         } catch (IOException | RuntimeException failure) {

@@ -41,6 +41,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -163,7 +164,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** A shard's own name; where layers are cut from a whole model, its file's name. */
     private static String fileName(Command.LoadShard command) {
         String model = command.model();
-        return model != null && model.endsWith(".gguf") ? Metainfo.checkName(model) : fileName(command.shardId());
+        return model != null && GgufListing.isGgufName(model) ? Metainfo.checkName(model) : fileName(command.shardId());
     }
 
     private static String fileName(int shardId) {

@@ -3,17 +3,22 @@ package shoal.verticles.pieces;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.pieces.Peer.await;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -26,6 +31,12 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.gguf.TensorInfo;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
@@ -119,6 +130,73 @@ class LayersLoadTest {
         assertEquals(
                 "stories.gguf: layers 7-8 are asked for, the model has 0-7",
                 wrong.getCause().getMessage());
+    }
+
+    /** The first part has no tensors, and the others begin and end within layers. */
+    @Test
+    void aSplitSetIsLoadedAsOneModelWhileAllItsPartsAreThere() throws Exception {
+        byte[] bytes = model();
+        Path seeds = directory.resolve("seeds");
+        List<Path> parts = writeSet(bytes, seeds.resolve("publisher"), 0, 0, 23, 50);
+        Peer rendezvous = rendezvous(new byte[1]); // A namesake in another folder is another file.
+        var seeded = new LinkedBlockingQueue<Local.FileStored>();
+        var gone = new LinkedBlockingQueue<Local.FileStored>();
+        rendezvous.bus.listen(Addresses.FILE_SEEDED, Local.FileStored.class, seeded::add);
+        rendezvous.bus.listen(Addresses.FILE_GONE, Local.FileStored.class, gone::add);
+        Peer node = node(List.of(rendezvous.endpoint.bound()));
+        var tree = new MerkleTree(Pieces.of(bytes.length));
+        tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
+        Hash256 root = Metainfo.of("stories.gguf", tree.finish()).piecesRoot();
+
+        assertEquals(
+                new LayerRange(2, 5), load(node, 1, new LayerRange(2, 5), root).layers());
+        assertFalse(node.store.find(root).orElseThrow().isWhole());
+
+        Path aside = Files.move(parts.getLast(), directory.resolve("aside"));
+        awaitFile(gone, root);
+        seeded.clear();
+        Files.move(aside, parts.getLast());
+        awaitFile(seeded, root);
+        assertArrayEquals(
+                bytes,
+                Files.readAllBytes(await(node.fetch(root, "stories.gguf")).path()));
+    }
+
+    private static void awaitFile(LinkedBlockingQueue<Local.FileStored> news, Hash256 root)
+            throws InterruptedException {
+        Local.FileStored file;
+        do {
+            file = news.poll(60, TimeUnit.SECONDS);
+            assertNotNull(file);
+        } while (!file.piecesRoot().equals(root));
+    }
+
+    /** @param starts the number of each part's first tensor */
+    private static List<Path> writeSet(byte[] model, Path folder, int... starts) {
+        Gguf whole = GgufReader.read(MemorySegment.ofArray(model));
+        List<Path> paths = SplitSet.fileNames("stories-00001-of-0000" + starts.length + ".GGUF").stream()
+                .map(folder::resolve)
+                .toList();
+        for (int part = 0; part < starts.length; part++) {
+            var keys = new LinkedHashMap<String, MetadataValue>(part == 0 ? whole.metadata() : Map.of());
+            keys.put("split.no", new MetadataValue.UInt16(part));
+            keys.put("split.count", new MetadataValue.UInt16(starts.length));
+            int end = part + 1 < starts.length
+                    ? starts[part + 1]
+                    : whole.tensors().size();
+            GgufWriter.Written written = GgufWriter.write(keys, whole.tensors().subList(starts[part], end));
+            byte[] bytes = Arrays.copyOf(written.header(), (int) written.fileSize());
+            for (TensorInfo tensor : written.gguf().tensors()) {
+                System.arraycopy(
+                        model,
+                        (int) whole.fileOffset(whole.requiredTensor(tensor.name())),
+                        bytes,
+                        (int) written.gguf().fileOffset(tensor),
+                        (int) tensor.sizeBytes());
+            }
+            Peer.write(paths.get(part), bytes);
+        }
+        return paths;
     }
 
     /** The seeder has the first half alone for a while: by then the loader has taken over what has come, and says so. */

@@ -1,0 +1,77 @@
+package shoal.verticles.pieceserver;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Random;
+import java.util.SequencedMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Hash256;
+import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.store.ShardStore;
+
+class JoinedFileTest {
+    /** Tensors of odd sizes leave padding between them and at the end. */
+    @Test
+    void anyRangeReadsAsTheUnsplitFileAndATornNoteIsReplaced(@TempDir Path folder) throws IOException {
+        List<TensorInfo> tensors = Stream.of(3L, 8L, 21L, 5L)
+                .map(size -> new TensorInfo("t" + size, List.of(size), GgmlType.F32, 0))
+                .toList();
+        byte[] whole = file(new LinkedHashMap<>(), tensors);
+        try (ShardStore store = ShardStore.open(folder.resolve("store"), BlockHasher.plain())) {
+            var parts = new ArrayList<Hash256>();
+            for (int part = 0; part < 2; part++) {
+                var keys = new LinkedHashMap<String, MetadataValue>();
+                keys.put("split.no", new MetadataValue.UInt16(part));
+                keys.put("split.count", new MetadataValue.UInt16(2));
+                parts.add(store.adopt(Files.write(
+                                folder.resolve(part + ".gguf"), file(keys, tensors.subList(2 * part, 2 * part + 2))))
+                        .piecesRoot());
+            }
+            var joined = new JoinedFile(store, parts);
+            for (int from = 0; from < whole.length; from++) {
+                ByteBuffer read = ByteBuffer.allocate(45);
+                joined.read(from, 45, read);
+                assertEquals(
+                        ByteBuffer.wrap(whole, from, Math.min(45, whole.length - from)), read.flip(), "from " + from);
+            }
+
+            Metainfo expected =
+                    store.adopt(Files.write(folder.resolve("m.gguf"), whole)).metainfo();
+            assertEquals(expected, joined.metainfo("m.gguf"));
+            try (Stream<Path> notes = Files.list(store.root().resolve("joined"))) {
+                Files.writeString(notes.findFirst().orElseThrow(), "d4:in");
+            }
+            assertEquals(expected, joined.metainfo("m.gguf"));
+
+            Files.write(folder.resolve("1.gguf"), new byte[1_000]);
+            assertThrows(IOException.class, () -> joined.read(0, whole.length, ByteBuffer.allocate(whole.length)));
+            assertEquals(expected, joined.metainfo("m.gguf"), "known hashes need no reading");
+        }
+    }
+
+    private static byte[] file(SequencedMap<String, MetadataValue> keys, List<TensorInfo> tensors) {
+        GgufWriter.Written written = GgufWriter.write(keys, tensors);
+        ByteBuffer bytes = ByteBuffer.allocate((int) written.fileSize()).put(written.header());
+        for (TensorInfo tensor : written.gguf().tensors()) {
+            byte[] values = new byte[(int) tensor.sizeBytes()];
+            new Random(values.length).nextBytes(values);
+            bytes.put((int) written.gguf().fileOffset(tensor), values);
+        }
+        return bytes.array();
+    }
+}
