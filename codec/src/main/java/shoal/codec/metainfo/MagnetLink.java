@@ -1,20 +1,21 @@
 package shoal.codec.metainfo;
 
-import java.net.URLDecoder;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
+import java.net.URI;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
 
 /**
  * {@code magnet:?xt=urn:btmh:1220…&dn=name&x.pe=host:port} (BEP 9, and BEP 52 for btmh: a multihash, 12 20 for SHA-256).
  *
- * @param name what to show until the torrent is here; null if the link has none
+ * @param name a label, which need not be the file's name or a valid one; null if the link has none
  * @param peers who has it, as the link says; at most {@link #MAX_PEERS}
  */
 public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint> peers) {
@@ -31,62 +32,76 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
         }
     }
 
-    /** Reads a link; parameters that mean nothing here are passed over. @throws MalformedException otherwise */
+    /** Whether the text is meant as a magnet link, be it valid or not. */
+    public static boolean isMeant(String text) {
+        return LinkText.clean(text).toLowerCase(Locale.ROOT).startsWith("magnet:");
+    }
+
+    /**
+     * Reads a link as it was pasted, in any letter case. Only the hash must be valid: an unreadable peer is left out.
+     *
+     * @throws MalformedException if it does not name exactly one torrent of version 2
+     */
     public static MagnetLink parse(String link) {
-        if (link.length() > MAX_CHARACTERS) {
-            throw new MalformedException(
-                    "magnet link has " + link.length() + " characters, allowed 1.." + MAX_CHARACTERS);
+        List<InfoHash> hashes = values(link, "xt").stream()
+                .map(topic -> LinkText.decode(topic).strip().toLowerCase(Locale.ROOT))
+                .filter(topic -> topic.startsWith(TOPIC))
+                .map(topic -> InfoHash.parse(topic.substring(TOPIC.length())))
+                .distinct()
+                .toList();
+        if (hashes.isEmpty()) {
+            throw new MalformedException("magnet link has no xt=" + TOPIC
+                    + "… (version 2, SHA-256, 64 digits). Use the link of a version 2 or hybrid torrent, in quotes.");
         }
+        if (hashes.size() > 1) {
+            throw new MalformedException("magnet link names two torrents");
+        }
+        List<String> names = values(link, "dn");
+        return new MagnetLink(
+                hashes.getFirst(),
+                names.isEmpty() ? null : LinkText.decode(names.getLast().replace('+', ' ')),
+                values(link, "x.pe").stream()
+                        .flatMap(MagnetLink::peer)
+                        .limit(MAX_PEERS)
+                        .toList());
+    }
+
+    /** The http and https URLs among a link's {@code ws} parameters (BEP 19). */
+    public static List<URI> webSeeds(String link) {
+        return values(link, "ws").stream()
+                .map(value -> WebAddress.isMeant(value) ? value : value.replace('+', ' '))
+                .flatMap(value -> WebAddress.tryParse(LinkText.decode(value)).stream())
+                .distinct()
+                .toList();
+    }
+
+    /** The encoded values of a key and of its numbered forms, such as {@code xt.1}. */
+    private static List<String> values(String pasted, String key) {
+        if (pasted.length() > MAX_CHARACTERS) {
+            throw new MalformedException(
+                    "magnet link has " + pasted.length() + " characters, allowed 1.." + MAX_CHARACTERS);
+        }
+        String link = LinkText.clean(pasted);
         if (!link.regionMatches(true, 0, START, 0, START.length())) {
             throw new MalformedException("a magnet link begins with " + START);
         }
-        InfoHash infoHash = null;
-        String name = null;
-        var peers = new ArrayList<Endpoint>();
-        for (String parameter : link.substring(START.length()).split("&", -1)) {
-            int equals = parameter.indexOf('=');
-            if (equals < 0) {
-                continue;
-            }
-            String value = decode(parameter.substring(equals + 1));
-            switch (parameter.substring(0, equals)) {
-                case String key
-                when key.equals("xt") || key.startsWith("xt.") -> {
-                    if (value.toLowerCase(Locale.ROOT).startsWith(TOPIC)) {
-                        InfoHash found = InfoHash.parse(value.substring(TOPIC.length()));
-                        if (infoHash != null && !infoHash.equals(found)) {
-                            throw new MalformedException("magnet link names two torrents");
-                        }
-                        infoHash = found;
-                    }
-                }
-                case "dn" -> name = value;
-                case "x.pe" -> {
-                    if (peers.size() < MAX_PEERS) {
-                        peers.add(Endpoint.parse(value));
-                    }
-                }
-                case String _ -> {}
-            }
-        }
-        if (infoHash == null) {
-            throw new MalformedException("magnet link has no xt=" + TOPIC + "… (version 2, SHA-256, 64 digits)");
-        }
-        return new MagnetLink(infoHash, name, peers);
+        return Pattern.compile("(?i)(?:^|&) *" + Pattern.quote(key) + "(?:\\.\\w*)?=([^&]*)")
+                .matcher(link.substring(START.length()))
+                .results()
+                .map(parameter -> parameter.group(1))
+                .toList();
     }
 
-    private static String decode(String value) {
+    private static Stream<Endpoint> peer(String value) {
         try {
-            return URLDecoder.decode(value, StandardCharsets.UTF_8);
-        } catch (IllegalArgumentException notEncoded) {
-            throw new MalformedException("magnet link has a % that is not followed by two digits", notEncoded);
+            return Stream.of(Endpoint.parse(LinkText.decode(value).strip()));
+        } catch (MalformedException unreadable) {
+            return Stream.empty();
         }
     }
 
     private static String encode(String value) {
-        return URLEncoder.encode(value, StandardCharsets.UTF_8)
-                .replace("+", "%20")
-                .replace("%3A", ":");
+        return LinkText.encode(value).replace("%3A", ":");
     }
 
     /** The link; {@link #parse} reads it back. */

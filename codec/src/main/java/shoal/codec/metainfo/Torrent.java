@@ -1,13 +1,16 @@
 package shoal.codec.metainfo;
 
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
 
 /**
  * A v2 or hybrid torrent of any number of files (BEP 52), with its piece layers checked against their roots. What Shoal itself
@@ -29,17 +32,38 @@ public record Torrent(
 
     /** Reads a .torrent file. @throws MalformedException with what is wrong */
     public static Torrent parse(byte[] torrent) {
+        Bencode.Dict top = dictionary(torrent);
+        var layers = new HashMap<String, Bencode>();
+        if (top.get("piece layers") != null) {
+            layers.putAll(top.requiredDict("piece layers").entries());
+        }
+        return of(top.requiredDict("info"), layers, BlockHasher.plain());
+    }
+
+    /** The http and https URLs of a .torrent file's {@code url-list}, which is a list or one string (BEP 19). */
+    public static List<URI> webSeeds(byte[] torrent) {
+        Bencode urls = dictionary(torrent).get("url-list");
+        if (urls == null) {
+            return List.of();
+        }
+        var found = new LinkedHashSet<URI>();
+        for (Bencode url : urls instanceof Bencode.Items(List<Bencode> all) ? all : List.of(urls)) {
+            if (url instanceof Bencode.Bytes bytes) {
+                WebAddress.tryParse(new String(bytes.toBytes(), StandardCharsets.UTF_8))
+                        .ifPresent(found::add);
+            }
+        }
+        return List.copyOf(found);
+    }
+
+    private static Bencode.Dict dictionary(byte[] torrent) {
         if (torrent.length > MAX_BYTES) {
             throw new MalformedException("torrent has " + torrent.length + " bytes, allowed 1.." + MAX_BYTES);
         }
         if (!(Bencode.parse(withoutLineEnd(torrent)) instanceof Bencode.Dict top)) {
             throw new MalformedException("torrent is no dictionary");
         }
-        var layers = new HashMap<String, Bencode>();
-        if (top.get("piece layers") != null) {
-            layers.putAll(top.requiredDict("piece layers").entries());
-        }
-        return of(top.requiredDict("info"), layers, BlockHasher.plain());
+        return top;
     }
 
     /** Reads an info dictionary as it comes from a peer, with the layer of its one file, empty if that has none. */

@@ -117,8 +117,6 @@ class BencodeTest {
             "magnet:?",
             "magnet:?xt=urn:btih:0123456789012345678901234567890123456789",
             "magnet:?xt=urn:btmh:1220" + hash.substring(1),
-            "magnet:?xt=urn:btmh:1220" + hash + "&dn=%zz",
-            "magnet:?xt=urn:btmh:1220" + hash + "&x.pe=nowhere",
             "magnet:?xt=urn:btmh:1220" + hash + "&xt=urn:btmh:1220" + hash.replace('c', 'd'),
             "magnet:?xt=urn:btmh:1220" + hash + "&dn=" + "x".repeat(9_000)
         }) {
