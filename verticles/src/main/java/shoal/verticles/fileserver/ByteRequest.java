@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Which bytes of a file an HTTP request asks for (RFC 9110, section 14.1.2). */
 sealed interface ByteRequest {
-    Pattern SINGLE = Pattern.compile("bytes=\\s*(\\d{0,18})\\s*-\\s*(\\d{0,18})\\s*");
+    Pattern SINGLE = Pattern.compile("(?i)bytes=\\s*(\\d{0,18})\\s*-\\s*(\\d{0,18})\\s*");
 
     /** All of it: no range was asked for, or something that a server may pass over, such as several ranges. */
     record Whole() implements ByteRequest {}

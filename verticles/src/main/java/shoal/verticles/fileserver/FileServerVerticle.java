@@ -21,10 +21,12 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -144,8 +146,7 @@ public final class FileServerVerticle extends VerticleBase {
         String path = request.path() == null ? "" : request.path();
         if (path.equals("/") || path.equals("/files") || path.equals(FOLDER)) {
             vertx.executeBlocking(this::list, false)
-                    .onSuccess(list -> response.putHeader("Content-Type", "application/json")
-                            .end(isHead ? "" : list));
+                    .onSuccess(list -> sendBytes(request, "application/json", list.getBytes(StandardCharsets.UTF_8)));
             return;
         }
         String name = path.startsWith(FOLDER) ? decoded(path.substring(FOLDER.length())) : null;
@@ -153,18 +154,33 @@ public final class FileServerVerticle extends VerticleBase {
             response.setStatusCode(404).end();
             return;
         }
-        vertx.executeBlocking(() -> find(name), false).onComplete(result -> {
-            if (result.failed()) {
-                LOG.warn("{} cannot be served: {}", name, result.cause().getMessage());
-                response.setStatusCode(500).end();
-            } else if (result.result().isPresent()) {
-                send(request, isHead, result.result().get());
-            } else if (name.endsWith(TORRENT)) {
-                sendTorrent(response, isHead, name.substring(0, name.length() - TORRENT.length()));
-            } else {
-                response.setStatusCode(404).end();
-            }
-        });
+        lookUp(response, name, file -> send(request, isHead, file), () -> sendTorrent(request, name));
+    }
+
+    private void lookUp(HttpServerResponse response, String name, Consumer<StoredFile> found, Runnable missing) {
+        vertx.executeBlocking(() -> find(name), false)
+                .onFailure(failure -> {
+                    LOG.warn("{} cannot be served: {}", name, failure.getMessage());
+                    response.setStatusCode(500).end();
+                })
+                .onSuccess(files -> {
+                    if (files.isEmpty()) {
+                        missing.run();
+                    } else if (files.stream()
+                                    .map(StoredFile::piecesRoot)
+                                    .distinct()
+                                    .count()
+                            == 1) {
+                        found.accept(files.getFirst());
+                    } else {
+                        response.setStatusCode(409)
+                                .putHeader("Content-Type", "text/plain")
+                                .end(files.stream()
+                                        .map(file -> FOLDER + file.metainfo().infoHash() + "\n")
+                                        .collect(Collectors.joining(
+                                                "", "Several files have this name. Ask for one of:\n", "")));
+                    }
+                });
     }
 
     private static @Nullable String decoded(String text) {
@@ -194,47 +210,75 @@ public final class FileServerVerticle extends VerticleBase {
         return described;
     }
 
-    /** The whole file of this name or hash, unchanged since it was verified. */
-    private Optional<StoredFile> find(String name) throws IOException {
-        Optional<StoredFile> found = store.list().stream()
+    /** The whole files of this name or hash, unchanged since they were verified. */
+    private List<StoredFile> find(String name) throws IOException {
+        List<StoredFile> found = store.list().stream()
                 .filter(StoredFile::isWhole)
                 .filter(file -> isCalled(file.metainfo(), name))
-                .findFirst();
-        if (found.isPresent()) {
-            store.requireUnchanged(found.get().piecesRoot());
+                .toList();
+        for (StoredFile file : found) {
+            store.requireUnchanged(file.piecesRoot());
         }
         return found;
     }
 
     private static boolean isCalled(Metainfo file, String name) {
         return file.name().equals(name)
-                || file.infoHash().toHex().equals(name)
-                || file.piecesRoot().toHex().equals(name);
+                || file.infoHash().toHex().equalsIgnoreCase(name)
+                || file.piecesRoot().toHex().equalsIgnoreCase(name);
     }
 
-    private void sendTorrent(HttpServerResponse response, boolean isHead, String name) {
-        vertx.executeBlocking(() -> find(name), false).onComplete(result -> {
-            if (result.succeeded() && result.result().isPresent()) {
-                byte[] torrent = result.result().get().metainfo().toTorrent();
-                response.putHeader("Content-Type", "application/x-bittorrent");
-                response.putHeader("Content-Length", String.valueOf(torrent.length));
-                response.end(isHead ? Buffer.buffer() : Buffer.buffer(torrent));
-            } else {
-                response.setStatusCode(404).end();
+    private void sendTorrent(HttpServerRequest request, String name) {
+        Runnable notFound = () -> request.response().setStatusCode(404).end();
+        if (!name.endsWith(TORRENT)) {
+            notFound.run();
+            return;
+        }
+        lookUp(
+                request.response(),
+                name.substring(0, name.length() - TORRENT.length()),
+                file -> sendBytes(
+                        request, "application/x-bittorrent", file.metainfo().toTorrent()),
+                notFound);
+    }
+
+    private void sendBytes(HttpServerRequest request, String type, byte[] body) {
+        vertx.executeBlocking(() -> entityTag(Hash256.sha256(body)), false).onSuccess(tag -> {
+            if (meetsPreconditions(request, tag)) {
+                request.response()
+                        .putHeader("Content-Type", type)
+                        .putHeader("Content-Length", String.valueOf(body.length))
+                        .end(request.method().equals(HttpMethod.HEAD) ? Buffer.buffer() : Buffer.buffer(body));
             }
         });
+    }
+
+    private static String entityTag(Hash256 content) {
+        return "\"" + content.toHex() + "\"";
+    }
+
+    /** Sets the ETag, and ends the response if a precondition fails. */
+    private static boolean meetsPreconditions(HttpServerRequest request, String tag) {
+        int status = Preconditions.status(request.headers(), tag);
+        request.response().putHeader("ETag", tag);
+        if (status != 200) {
+            request.response().setStatusCode(status).end();
+        }
+        return status == 200;
     }
 
     private void send(HttpServerRequest request, boolean isHead, StoredFile file) {
         HttpServerResponse response = request.response();
         long size = file.metainfo().length();
-        String tag = "\"" + file.piecesRoot().toHex() + "\"";
-        response.putHeader("Content-Type", "application/octet-stream")
-                .putHeader("Accept-Ranges", "bytes")
-                .putHeader("ETag", tag);
+        String tag = entityTag(file.piecesRoot());
+        if (!meetsPreconditions(request, tag)) {
+            return;
+        }
+        response.putHeader("Content-Type", "application/octet-stream").putHeader("Accept-Ranges", "bytes");
         String ifRange = request.getHeader("If-Range");
-        boolean sameFile = ifRange == null || ifRange.equals(tag);
-        switch (ByteRequest.parse(sameFile ? request.getHeader("Range") : null, size)) {
+        // Only GET has ranges (RFC 9110, section 14.2).
+        boolean ranged = !isHead && (ifRange == null || ifRange.equals(tag));
+        switch (ByteRequest.parse(ranged ? request.getHeader("Range") : null, size)) {
             case ByteRequest.Nothing() ->
                 response.setStatusCode(416)
                         .putHeader("Content-Range", "bytes */" + size)

@@ -11,9 +11,11 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -164,5 +166,52 @@ class FileServerTest {
         Files.setLastModifiedTime(path, java.nio.file.attribute.FileTime.fromMillis(1_000_000));
         assertFalse(ask("GET", "/files/" + file.infoHash()).statusCode() == 200);
         assertEquals(404, ask("GET", "/files/" + file.infoHash()).statusCode());
+    }
+
+    /** RFC 9110, sections 9.3.2, 13.1 and 13.2.2. */
+    @Test
+    void evaluatesPreconditionsAndAnswersHeadAsGet() throws Exception {
+        String model = "/files/" + file.infoHash();
+        for (String what : List.of(model, model + ".torrent", "/files/")) {
+            HttpResponse<byte[]> whole = ask("GET", what);
+            assertEquals(
+                    whole.headers(), ask("HEAD", what, "Range", "bytes=0-1").headers(), what);
+            String tag = whole.headers().firstValue("ETag").orElseThrow();
+            for (String method : List.of("GET", "HEAD")) {
+                assertEquals(
+                        200,
+                        ask(method, what, "If-Match", "\"a,b\", " + tag, "If-None-Match", "\"x\"")
+                                .statusCode());
+                assertEquals(
+                        304,
+                        ask(method, what, "If-Match", "*", "If-None-Match", "*").statusCode());
+                assertEquals(
+                        412,
+                        ask(method, what, "If-Match", "W/" + tag, "If-None-Match", tag)
+                                .statusCode());
+                HttpResponse<byte[]> same = ask(
+                        method, what, "If-None-Match", "\"x\"", "If-None-Match", "W/" + tag, "Range", "bytes=999999-");
+                assertEquals(304, same.statusCode());
+                assertEquals(List.of(tag), same.headers().allValues("ETag"));
+                assertEquals(List.of(), same.headers().allValues("Content-Length"));
+            }
+            assertEquals(
+                    200,
+                    ask("GET", what, "Range", "bytes=0-1", "If-Range", "W/" + tag)
+                            .statusCode());
+        }
+        assertEquals(404, ask("GET", "/files/none", "If-Match", "*").statusCode());
+    }
+
+    @Test
+    void choosesNoneOfTwoFilesWithOneName() throws Exception {
+        Path folder = Files.createDirectory(directory.resolve("other"));
+        Metainfo other = store.adopt(Files.write(folder.resolve(file.name()), new byte[] {7}))
+                .metainfo();
+        HttpResponse<byte[]> answer = ask("GET", "/files/a%20b%2Bc.gguf");
+        assertEquals(409, answer.statusCode());
+        assertTrue(new String(answer.body(), StandardCharsets.UTF_8).contains("/files/" + other.infoHash()));
+        assertArrayEquals(
+                new byte[] {7}, ask("GET", "/files/" + other.infoHash()).body());
     }
 }
