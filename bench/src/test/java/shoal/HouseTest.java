@@ -135,13 +135,15 @@ class HouseTest {
                 "codec.metainfo",
                 "codec.wire");
         may("verticles.driver", "codec.base");
-        may("verticles.web");
+        may("verticles.web", "verticles.config", "codec.base");
         may(
                 "verticles.hub",
                 "verticles.config",
                 "verticles.web",
                 "bridge.convert",
+                "bridge.kernel.scalar",
                 "bridge.make",
+                "bridge.model.arch",
                 "codec.base",
                 "codec.gguf",
                 "codec.metainfo");
@@ -162,7 +164,7 @@ class HouseTest {
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
         may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
-        may("verticles.piecefetcher", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
+        may("verticles.piecefetcher", "verticles.hub", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");
         may(
                 "verticles.inferencestage",

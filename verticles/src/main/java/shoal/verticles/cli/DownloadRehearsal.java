@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
+import shoal.verticles.hub.HubToken;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.web.WebClient;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -52,13 +54,8 @@ final class DownloadRehearsal {
             String origin = "https://localhost:" + server.getAddress().getPort();
             Map<String, String> environment =
                     Map.of("SSL_CERT_FILE", trusted.toString(), "HF_ENDPOINT", origin, "HF_HOME", directory.toString());
-            new WebDownload(
-                            URI.create(origin + "/download"),
-                            directory.resolve("download"),
-                            directory,
-                            0,
-                            new TransferProgress(false))
-                    .run(environment);
+            new WebDownload(URI.create(origin + "/download"), directory, directory, 0, new TransferProgress(false))
+                    .run(new WebClient(environment, new HubToken(environment)));
             Models.resolve("hf.co/shoal/rehearsal", environment);
         } finally {
             server.stop(0);

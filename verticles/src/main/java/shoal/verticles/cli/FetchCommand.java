@@ -5,6 +5,7 @@ import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
@@ -14,6 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +28,13 @@ import picocli.CommandLine.TypeConversionException;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
+import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Torrent;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -36,10 +42,14 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.hub.HubToken;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.PeerRefusedException;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.Tokens;
+import shoal.verticles.web.WebClient;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Gets one file from peers whose addresses are given. */
@@ -49,6 +59,9 @@ import tools.jackson.databind.json.JsonMapper;
         mixinStandardHelpOptions = true)
 final class FetchCommand implements Callable<Integer> {
     private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "localhost");
+    /** As many as torrent.webSeeds takes. */
+    private static final int MAX_WEB_SEEDS = 32;
+
     private static final int STALL_SECONDS = 120;
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** So long nothing need be said of who has not answered yet. */
@@ -62,9 +75,9 @@ final class FetchCommand implements Callable<Integer> {
 
     @Parameters(
             index = "0",
-            paramLabel = "MAGNET|INFO_HASH|NAME|URL",
-            description = "What to fetch: a magnet link, an info-hash or pieces root, a name that a peer lists, or the"
-                    + " http or https address of a file.")
+            paramLabel = "MAGNET|INFO_HASH|NAME|TORRENT|URL",
+            description = "What to fetch: a magnet link, an info-hash or pieces root, a name that a peer lists, a"
+                    + " .torrent file, or the http or https address of a file.")
     @SuppressWarnings("NullAway.Init")
     private String what;
 
@@ -100,7 +113,13 @@ final class FetchCommand implements Callable<Integer> {
             arity = "1..*",
             converter = WebServer.class,
             description = "Web servers that have the file, asked last; a URL that ends with a slash is a folder.")
-    private List<String> webSeeds = List.of();
+    private List<URI> webSeeds = List.of();
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "A bearer token for the server of the URL, or for those of --web-seed.")
+    private @Nullable Path tokenFile;
 
     @Option(
             names = "--torrent",
@@ -153,39 +172,51 @@ final class FetchCommand implements Callable<Integer> {
         }
     }
 
-    private static final class WebServer implements ITypeConverter<String> {
+    private static final class WebServer implements ITypeConverter<URI> {
         @Override
-        public String convert(String text) {
-            if (WebDownload.address(text) == null) {
-                throw new TypeConversionException("'" + text + "' is no http or https URL");
+        public URI convert(String text) {
+            try {
+                return WebAddress.parse(text);
+            } catch (MalformedException other) {
+                throw new TypeConversionException(String.valueOf(other.getMessage()));
             }
-            return text;
         }
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
         var progress = new TransferProgress(json);
-        URI address = WebDownload.address(what);
-        if (address != null) {
-            return fetchAddress(address, progress);
+        if (WebAddress.isMeant(what)) {
+            return fetchAddress(WebAddress.parse(what), progress);
         }
         Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(LayerRange.parse(layers));
-        Metainfo described = torrent == null ? null : VerifyFileCommand.readTorrent(torrent);
+        MagnetLink link = MagnetLink.isMeant(what) ? MagnetLink.parse(what) : null;
+        Path torrentFile = torrent == null && link == null ? namedTorrent() : torrent;
+        Metainfo described = torrentFile == null ? null : VerifyFileCommand.readTorrent(torrentFile);
         var origins = new LinkedHashSet<>(from);
-        if (what.startsWith("magnet:")) {
-            origins.addAll(MagnetLink.parse(what).peers());
+        if (link != null) {
+            origins.addAll(link.peers());
         }
-        if (origins.isEmpty() && webSeeds.isEmpty() && lookIn.isEmpty()) {
-            throw new MalformedException("nobody is named to ask. Pass --from HOST:PORT.");
+        List<String> servers = allWebSeeds(torrentFile);
+        if (origins.isEmpty() && servers.isEmpty() && lookIn.isEmpty()) {
+            throw new MalformedException("nobody is named to ask. Pass --from HOST:PORT."
+                    + (link == null
+                            ? ""
+                            : " The link has no valid x.pe= or ws=; outside quotes a shell cuts it at the first &."));
         }
+        WebClient web = webClient(webSeeds);
         Files.createDirectories(out);
-        try (CommandPeer peer = CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings())) {
-            Target target = described == null ? target(peer, origins) : target(described);
+        try (CommandPeer peer =
+                CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings(servers))) {
+            Target target =
+                    described != null ? target(described, link) : link != null ? target(link) : target(peer, origins);
+            // Perhaps the file is there already, and nobody need be asked.
             if (described != null) {
                 peer.store.begin(described, 0);
-            }
-            if (target.name != null) { // perhaps it is there already, and nobody need be asked
+                peer.store.adoptIfThere(out.resolve(described.name()), described.piecesRoot());
+            } else if (target.name != null && link != null) {
+                peer.store.adoptIfSame(out.resolve(target.name), link.infoHash());
+            } else if (target.name != null) {
                 peer.store.adoptIfThere(out.resolve(target.name), target.hash);
             }
             peer.bus.listen(
@@ -195,8 +226,8 @@ final class FetchCommand implements Callable<Integer> {
             Main.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
             String serving = Blocking.await(peer.deploy(server)); // what is here is given to others who fetch it too
-            Blocking.await(peer.deploy(
-                    new PieceFetcherVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins))));
+            Blocking.await(peer.deploy(new PieceFetcherVerticle(
+                    peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
             Local.FetchFile wish = target.name == null
                     ? Local.FetchFile.unnamed(target.hash, part, out)
                     : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
@@ -216,7 +247,13 @@ final class FetchCommand implements Callable<Integer> {
             StoredFile stored = peer.store.find(fetched.piecesRoot()).orElseThrow();
             boolean whole = stored.isWhole();
             Blocking.await(peer.undeploy(serving)); // it would look for pieces where the file no longer is
-            String known = target.name == null ? stored.metainfo().name() : target.name;
+            String known = target.name == null || link != null
+                    ? peer.store
+                            .find(new InfoHash(target.hash), wish.name())
+                            .orElse(stored)
+                            .metainfo()
+                            .name()
+                    : target.name;
             Path path = whole ? place(peer, stored, known) : fetched.path();
             String note = whole ? "" : ", layers " + layers + " of the model, in a sparse file";
             tellEnd(bytes(fetched.bytesBySource()), path, fetched.size(), seconds, note);
@@ -224,8 +261,50 @@ final class FetchCommand implements Callable<Integer> {
         }
     }
 
+    /** The .torrent file that the argument names. Peers may list a file of that name too, which is meant if there is none here. */
+    private @Nullable Path namedTorrent() {
+        if (!what.toLowerCase(Locale.ROOT).endsWith(".torrent")) {
+            return null;
+        }
+        Path file = Home.path(what);
+        return from.isEmpty() || Files.exists(file) ? file : null;
+    }
+
+    /** Those of the options, then as many of the link's and the torrent's as there is room for. */
+    private List<String> allWebSeeds(@Nullable Path torrentFile) throws IOException {
+        var all = new LinkedHashSet<>(webSeeds);
+        if (MagnetLink.isMeant(what)) {
+            all.addAll(MagnetLink.webSeeds(what));
+        }
+        if (torrentFile != null) {
+            all.addAll(Torrent.webSeeds(Files.readAllBytes(torrentFile)));
+        }
+        return all.stream()
+                .limit(Math.max(MAX_WEB_SEEDS, webSeeds.size()))
+                .map(URI::toString)
+                .toList();
+    }
+
+    /** @param typed the addresses that get the token; those inside a link or a torrent were chosen by somebody else */
+    private WebClient webClient(List<URI> typed) throws IOException {
+        Tokens tokens = new HubToken(System.getenv());
+        if (tokenFile != null) {
+            if (typed.isEmpty()) {
+                throw new MalformedException("--token-file has no server to go to. Name it with --web-seed.");
+            }
+            String token = Tokens.parse(TextFile.read(tokenFile), tokenFile.toString());
+            if (token.isEmpty()) {
+                throw new MalformedException(tokenFile + " is empty. Put the access token there.");
+            }
+            for (URI address : typed) {
+                tokens = tokens.with(address, token);
+            }
+        }
+        return new WebClient(System.getenv(), tokens);
+    }
+
     /** What stands in a profile by default is right, and need not be checked. */
-    private ProfileReader settings() {
+    private ProfileReader settings(List<String> servers) {
         var settings = new ProfileReader();
         if (stallSeconds != STALL_SECONDS) {
             settings.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
@@ -242,19 +321,31 @@ final class FetchCommand implements Callable<Integer> {
                     "store.lookIn",
                     lookIn.stream().map(Path::toString).toList());
         }
-        if (!webSeeds.isEmpty()) {
-            settings.option("--web-seed", "torrent.webSeeds", webSeeds);
+        if (!servers.isEmpty()) {
+            settings.option("--web-seed", "torrent.webSeeds", servers);
         }
         return settings;
     }
 
-    private Target target(Metainfo described) {
+    /** The link's label is only a guess at the file's name, by which a copy on this machine can be found without a peer. */
+    private static Target target(MagnetLink link) {
+        try {
+            String guess = Metainfo.checkName(Objects.requireNonNullElse(link.name(), ""));
+            return new Target(link.infoHash().hash(), Path.of(guess).toString());
+        } catch (MalformedException | InvalidPathException noFileName) {
+            return new Target(link.infoHash().hash(), null);
+        }
+    }
+
+    private Target target(Metainfo described, @Nullable MagnetLink link) {
         String hash =
-                what.startsWith("magnet:") ? MagnetLink.parse(what).infoHash().toHex() : what.toLowerCase(Locale.ROOT);
-        if (!what.equals(described.name())
+                link != null ? link.infoHash().toHex() : LinkText.clean(what).toLowerCase(Locale.ROOT);
+        if (torrent != null
+                && !what.equals(described.name())
                 && !hash.equals(described.infoHash().toHex())
                 && !hash.equals(described.piecesRoot().toHex())) {
-            throw new MalformedException(torrent + " is that of " + described + ", not of " + what + ".");
+            throw new MalformedException(
+                    torrent + " is that of " + described + ", not of " + (link == null ? what : hash) + ".");
         }
         return new Target(described.infoHash().hash(), described.name());
     }
@@ -265,18 +356,18 @@ final class FetchCommand implements Callable<Integer> {
                     + " give the address with --web-seed.");
         }
         Files.createDirectories(out);
-        Path place = out.resolve(WebDownload.nameOf(address));
         WebDownload.Done done;
         try {
             long limit = rate == 0 ? peerRate : peerRate == 0 ? rate : Math.min(rate, peerRate);
-            done = new WebDownload(address, place, out.resolve(".shoal"), limit, progress).run();
+            done = new WebDownload(address, out, out.resolve(".shoal"), limit, progress)
+                    .run(webClient(List.of(address)));
         } finally {
             progress.endLine();
         }
         var bytes = bytes(Map.of(Local.Source.HTTP, done.http(), Local.Source.LOCAL, done.local()));
         tellEnd(
                 bytes,
-                place,
+                done.path(),
                 done.metainfo().length(),
                 progress.seconds(),
                 ", info-hash " + done.metainfo().infoHash() + "; nothing but the server's word says what it is");
@@ -322,12 +413,9 @@ final class FetchCommand implements Callable<Integer> {
 
     /** Reads what is wanted; a name is asked of the peers. */
     private Target target(CommandPeer peer, Set<Endpoint> origins) {
-        if (what.startsWith("magnet:")) {
-            MagnetLink link = MagnetLink.parse(what);
-            return new Target(link.infoHash().hash(), link.name() == null ? null : Metainfo.checkName(link.name()));
-        }
-        if (what.matches("[0-9a-fA-F]{64}")) {
-            return new Target(Hash256.parse(what.toLowerCase(Locale.ROOT)), null);
+        String hash = LinkText.clean(what).toLowerCase(Locale.ROOT);
+        if (hash.matches("[0-9a-f]{64}")) {
+            return new Target(Hash256.parse(hash), null);
         }
         Metainfo.checkName(what);
         if (origins.isEmpty()) {

@@ -71,7 +71,9 @@ final class LsCommand implements Callable<Integer> {
                     Locale.ROOT,
                     "%-40s %15s  %s  from %s%n",
                     left.name(),
-                    String.format(Locale.ROOT, "%,d of %,d", left.heldBytes(), left.size()),
+                    left.size() < 0
+                            ? String.format(Locale.ROOT, "%,d of ?", left.heldBytes())
+                            : String.format(Locale.ROOT, "%,d of %,d", left.heldBytes(), left.size()),
                     left.hash().substring(0, 16),
                     left.address());
         }
@@ -92,7 +94,7 @@ final class LsCommand implements Callable<Integer> {
         var file = new LinkedHashMap<String, Object>();
         file.put("name", left.name());
         file.put("path", left.path().toString());
-        file.put("size", left.size());
+        file.put("size", left.size() < 0 ? null : left.size());
         file.put("held", left.heldBytes());
         file.put("address", left.address());
         file.put("address_hash", left.hash());

@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 
@@ -48,7 +49,7 @@ public final class Main {
         registerNumber(line, long.class, Long.class, Long::valueOf, "whole number");
         registerNumber(line, float.class, Float.class, Float::valueOf, "number");
         line.setParameterExceptionHandler((failure, _) -> {
-            System.err.println("shoal: " + oneLine(failure) + " Try: shoal "
+            System.err.println("shoal: " + WebAddress.redact(oneLine(failure)) + " Try: shoal "
                     + (failure.getCommandLine().getCommandName().equals("shoal")
                             ? ""
                             : failure.getCommandLine().getCommandName() + " ")

@@ -70,7 +70,10 @@ final class TransferProgress {
         }
     }
 
-    /** @param bytes by source, for JSON; may be empty */
+    /**
+     * @param size -1 while it is unknown
+     * @param bytes by source, for JSON; may be empty
+     */
     synchronized void tell(String file, long done, long size, Map<String, Long> bytes) {
         if (ended) {
             return;
@@ -82,23 +85,24 @@ final class TransferProgress {
             samples.clear();
             toldNanos = Long.MIN_VALUE;
         }
-        again = done < size ? () -> tell(file, done, size, bytes) : null;
+        boolean unfinished = size < 0 || done < size;
+        again = unfinished ? () -> tell(file, done, size, bytes) : null;
         if (again != null && !beats) {
             beats = true;
             Thread.ofPlatform().daemon().name("progress").start(this::beat);
         }
         boolean early = toldNanos != Long.MIN_VALUE && now - toldNanos < (json ? JSON_NANOS : BAR_NANOS);
-        if (early && done < size) {
+        if (early && unfinished) {
             return;
         }
         toldNanos = now;
         double rate = rate(now, done);
-        Long left = rate < 1 ? null : Long.valueOf(Math.round((size - done) / rate));
+        Long left = rate < 1 || size < 0 ? null : Long.valueOf(Math.round((size - done) / rate));
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", file);
             line.put("verified", done);
-            line.put("size", size);
+            line.put("size", size < 0 ? null : size);
             line.put("bytes_per_second", Math.round(rate));
             line.put("seconds_left", left);
             if (!bytes.isEmpty()) {
@@ -140,6 +144,10 @@ final class TransferProgress {
 
     /** One line of {@link #COLUMNS}: name, share, rate, time left where that is known, and last the bar, which a narrow terminal cuts. */
     static String bar(String file, long done, long size, double rate, @Nullable Long left) {
+        if (size < 0) {
+            return fitted(
+                    String.format(Locale.ROOT, "%s %,.1f MB %,8.1f MB/s", shortened(file), done / 1e6, rate / 1e6));
+        }
         int cells = size == 0 ? CELLS : (int) (CELLS * (double) done / size);
         String line = String.format(
                 Locale.ROOT,
@@ -151,6 +159,10 @@ final class TransferProgress {
                 left == null ? "" : time(left),
                 "#".repeat(cells),
                 "-".repeat(CELLS - cells));
+        return fitted(line);
+    }
+
+    private static String fitted(String line) {
         return line.length() > COLUMNS ? line.substring(0, COLUMNS) : line + " ".repeat(COLUMNS - line.length());
     }
 

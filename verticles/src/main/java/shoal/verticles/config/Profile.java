@@ -2,7 +2,6 @@ package shoal.verticles.config;
 
 import java.net.InetAddress;
 import java.net.URI;
-import java.net.URISyntaxException;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.WebAddress;
 import shoal.codec.wire.ActivationType;
 
 /** What one process is and how it behaves. Keys, bounds, defaults and meanings stand in {@code config/schema.json}. */
@@ -110,20 +110,11 @@ public record Profile(
     public record Torrent(boolean enabled, boolean autoLoad, int stallSeconds, List<String> webSeeds) {
         /** @throws ProfileException for one that is no http or https URL */
         public List<URI> webSeedAddresses() {
-            return webSeeds.stream()
-                    .map(text -> {
-                        try {
-                            URI address = new URI(text);
-                            if (("http".equals(address.getScheme()) || "https".equals(address.getScheme()))
-                                    && address.getHost() != null) {
-                                return address;
-                            }
-                        } catch (URISyntaxException noAddress) {
-                            // told below
-                        }
-                        throw new ProfileException("torrent.webSeeds: '" + text + "' is no http or https URL.");
-                    })
-                    .toList();
+            try {
+                return webSeeds.stream().map(WebAddress::parse).toList();
+            } catch (MalformedException invalid) {
+                throw new ProfileException("torrent.webSeeds: " + invalid.getMessage());
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 package shoal.verticles.hub;
 
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -8,8 +9,10 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.WebAddress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
+import shoal.verticles.web.WebResponse;
 
 /** The partial download of a file whose size and hash the hub has listed. */
 final class BlobTarget implements ResumableDownload.Target {
@@ -19,12 +22,14 @@ final class BlobTarget implements ResumableDownload.Target {
     private final HubFile file;
     private final Path partial;
     private final ResolveListener listener;
+    private final HeaderWatch header;
     private @Nullable MessageDigest digest;
 
     BlobTarget(HubFile file, Path partial, ResolveListener listener) {
         this.file = file;
         this.partial = partial;
         this.listener = listener;
+        this.header = new HeaderWatch(file.path(), partial, listener::note);
     }
 
     @Override
@@ -36,6 +41,14 @@ final class BlobTarget implements ResumableDownload.Target {
     public ResumableDownload.Resume resume() {
         return new ResumableDownload.Resume(
                 Math.clamp(file.size() - 1, 0, partial.toFile().length()), "");
+    }
+
+    @Override
+    public void inspect(WebResponse response) throws IOException {
+        if (response.length() != file.size() && response.isPage()) {
+            throw new PermanentFailureException(WebAddress.shown(response.address()) + " sends a web page in place of "
+                    + file.path() + ". Check the proxy or mirror, and whether the network asks for a login.");
+        }
     }
 
     @Override
@@ -58,7 +71,8 @@ final class BlobTarget implements ResumableDownload.Target {
     }
 
     @Override
-    public void progress(long done, long size) {
+    public void progress(long done, long size) throws IOException {
+        header.arrived(done);
         if (size >= SHOWN_FROM_BYTES) {
             listener.progress(file.path(), done, size);
         }

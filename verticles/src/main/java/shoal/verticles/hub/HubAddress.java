@@ -6,7 +6,9 @@ import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
 
 /**
  * A model on the hub, as a user names it.
@@ -45,7 +47,7 @@ record HubAddress(String repository, String revision, String path, String tag) {
      * @throws MalformedException if it is an address, but not that of a model on the hub
      */
     static @Nullable HubAddress parse(String text, String endpoint) {
-        String name = text.strip();
+        String name = LinkText.clean(text);
         Matcher host = Pattern.compile("(?i)hf://(models/)?|(https?://)?((www\\.)?(hf|huggingface)\\.co|"
                         + Pattern.quote(endpoint.replaceFirst("^\\w+://", "")) + ")(/|$)")
                 .matcher(name);
@@ -54,7 +56,7 @@ record HubAddress(String repository, String revision, String path, String tag) {
         }
         if (name.matches("(?i)https?://.*")) {
             throw new MalformedException(
-                    name
+                    WebAddress.shown(name)
                             + " is not on the hub. Download a file with 'shoal fetch URL', or set HF_ENDPOINT if that server is a mirror.");
         }
         return BARE.matcher(name).matches() ? parseBehindHost(name, name) : null;
@@ -63,8 +65,8 @@ record HubAddress(String repository, String revision, String path, String tag) {
     private static HubAddress parseBehindHost(String name, String rest) {
         Matcher parts = PARTS.matcher(QUERY.matcher(rest).replaceFirst(""));
         if (!parts.matches() || rest.matches("(datasets|spaces|collections)/.*")) {
-            throw new MalformedException(
-                    name + " does not name a model. Write hf.co/OWNER/REPO or hf.co/OWNER/REPO:Q4_K_M.");
+            throw new MalformedException(WebAddress.shown(name)
+                    + " does not name a model. Write hf.co/OWNER/REPO or hf.co/OWNER/REPO:Q4_K_M.");
         }
         Matcher shownFile = FILE_IN_QUERY.matcher(rest);
         String path = shownFile.find() ? shownFile.group(1) : Objects.requireNonNullElse(parts.group("path"), "");

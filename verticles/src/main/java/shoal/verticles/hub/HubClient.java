@@ -2,8 +2,6 @@ package shoal.verticles.hub;
 
 import java.io.IOException;
 import java.net.URI;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +12,8 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LinkText;
+import shoal.codec.base.WebAddress;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
@@ -57,7 +57,7 @@ final class HubClient {
 
     /** The commit that the address' revision stands for now. */
     String commit() throws IOException {
-        String commit = page(api("revision/" + encode(address.revision())))
+        String commit = page(api("revision/" + LinkText.encode(address.revision())))
                 .json
                 .path("sha")
                 .asString("");
@@ -106,7 +106,7 @@ final class HubClient {
     /** Completes {@code partial} and checks it against the listed hash. A file that fails the check is deleted. */
     void download(String commit, HubFile file, Path partial) throws IOException {
         URI source = URI.create(settings.endpoint() + "/" + address.repository() + "/resolve/" + commit + "/"
-                + encode(file.path()).replace("%2F", "/"));
+                + LinkText.encode(file.path()).replace("%2F", "/"));
         boolean resumed = Files.exists(partial);
         var target = new BlobTarget(file, partial, listener);
         try {
@@ -121,8 +121,9 @@ final class HubClient {
         }
         Files.delete(partial);
         if (!resumed) {
-            throw new IOException(file.path() + " arrived with the hash " + found + ", but the hub lists " + file.hash()
-                    + ". It was deleted; try again, and check the proxy or mirror if it recurs.");
+            throw new IOException(
+                    file.path() + " arrived with the hash " + found + ", but the hub lists " + file.hash()
+                            + ". It was deleted. The server or a proxy holds a damaged copy; use another mirror (HF_ENDPOINT) or revision.");
         }
         listener.note(file.path() + " is damaged after resuming; downloading it from the start");
         download(commit, file, partial);
@@ -158,7 +159,9 @@ final class HubClient {
         boolean answered = failure instanceof HttpStatusException || failure.getCause() instanceof HttpStatusException;
         return new HubUnavailableException(
                 address.repository() + " cannot be downloaded from " + hub() + ": " + WebClient.reason(failure)
-                        + (answered ? ". Try again later" : ". Check the connection and try again")
+                        + (answered
+                                ? ". Try again later"
+                                : WebClient.isUntrusted(failure) ? "" : ". Check the connection and try again")
                         + (file.isEmpty() ? "." : "; the download will resume."));
     }
 
@@ -201,14 +204,10 @@ final class HubClient {
     }
 
     private String hub() {
-        return WebClient.shown(URI.create(settings.endpoint()));
+        return WebAddress.shown(URI.create(settings.endpoint()));
     }
 
     private URI api(String request) {
         return URI.create(settings.endpoint() + "/api/models/" + address.repository() + "/" + request);
-    }
-
-    private static String encode(String text) {
-        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 }

@@ -13,8 +13,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.web.Tokens;
 import shoal.verticles.web.WebClient;
 
 /** The environment variables of {@code huggingface_hub}, with its defaults and precedence. An empty value counts as unset. */
@@ -76,24 +78,20 @@ final class HubSettings {
             token = TextFile.read(file).strip();
             source = file.toString();
         }
-        if (!token.matches("[!-~]*")) {
-            throw new MalformedException(source + " holds more than a token. Put the access token alone there.");
-        }
-        return token;
+        return Tokens.parse(token, source);
     }
 
     WebClient newClient() throws IOException {
         try {
             URI origin = new URI(endpoint());
             if (WebClient.isHttp(origin)) {
-                String token = token();
-                return new WebClient(environment, token.isEmpty() ? null : new WebClient.Bearer(origin, token));
+                return new WebClient(environment, Tokens.NONE.with(origin, token()));
             }
         } catch (URISyntaxException malformed) {
             // The message below covers this too.
         }
-        throw new MalformedException(
-                "HF_ENDPOINT is '" + endpoint() + "'. Set it to an address that begins with https://, or unset it.");
+        throw new MalformedException("HF_ENDPOINT is '" + WebAddress.shown(endpoint())
+                + "'. Set it to an address that begins with https://, or unset it.");
     }
 
     private Path home() {

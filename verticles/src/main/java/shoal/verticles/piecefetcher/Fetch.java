@@ -33,6 +33,7 @@ import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.WebClient;
 
 /**
  * One file on its way into the store: looks for {@link Sources} and goes on looking, gets the metadata from one, and then leaves
@@ -68,7 +69,12 @@ final class Fetch implements Sources.Listener {
      * @param limit of all fetches together
      */
     record Settings(
-            int stallSeconds, List<Path> lookIn, List<URI> webSeeds, Download.Settings download, RateLimit limit) {}
+            int stallSeconds,
+            List<Path> lookIn,
+            List<URI> webSeeds,
+            WebClient web,
+            Download.Settings download,
+            RateLimit limit) {}
 
     private @Nullable Source metadataFrom;
     private boolean deciding;
@@ -143,7 +149,9 @@ final class Fetch implements Sources.Listener {
         wanted.hints().forEach(sources::add);
         origins.forEach(sources::add);
         beat = vertx.setPeriodic(BEAT_MILLIS, _ -> beat());
-        settings.webSeeds.forEach(sources::add);
+        for (URI address : settings.webSeeds) {
+            sources.add(new WebServer(settings.web, address, wanted.isUnnamed() ? null : wanted.name()));
+        }
         if (partial != null) {
             accept(partial.metainfo());
         } else if (sources.isEmpty() && !settings.lookIn.isEmpty()) {
@@ -587,7 +595,9 @@ final class Fetch implements Sources.Listener {
         @Override
         public void failed(String cause, Bitfield missing) {
             String lacking = cause.contains(missing.toString()) ? "" : ". Missing: " + missing;
-            String remedy = cause.endsWith(" is kept") ? "." : ". What is here is kept; start it again.";
+            String remedy = cause.endsWith(" is kept")
+                    ? "."
+                    : ". What is here is kept; start it again when a source can give the rest.";
             fail(cause + lacking + ". Asked: " + sources + remedy);
         }
     }

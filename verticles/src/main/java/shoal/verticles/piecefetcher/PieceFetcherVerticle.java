@@ -23,9 +23,11 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.hub.HubToken;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.WebClient;
 
 /** Answers {@link Addresses#FETCH}: gets files into the store. Two who ask for the same file wait for one fetch. */
 public final class PieceFetcherVerticle extends VerticleBase {
@@ -43,6 +45,17 @@ public final class PieceFetcherVerticle extends VerticleBase {
     /** @param origins whom to ask in any case: the bootstrap addresses */
     public PieceFetcherVerticle(
             QuicEndpoint endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins) {
+        this(endpoint, store, bus, profile, origins, new WebClient(System.getenv(), new HubToken(System.getenv())));
+    }
+
+    /** @param web asks the web seeds */
+    public PieceFetcherVerticle(
+            QuicEndpoint endpoint,
+            ShardStore store,
+            CommandBus bus,
+            Profile profile,
+            List<Endpoint> origins,
+            WebClient web) {
         this.endpoint = endpoint;
         this.store = store;
         this.bus = bus;
@@ -52,6 +65,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 profile.torrent().stallSeconds(),
                 profile.store().lookInPaths(),
                 profile.torrent().webSeedAddresses(),
+                web,
                 Download.Settings.DEFAULT.withBudget(
                         budget.memoryBytes(),
                         budget.connections(),

@@ -1,6 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import java.net.URI;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.BitSet;
@@ -38,7 +37,7 @@ final class Source {
     private static final long NEVER = Long.MIN_VALUE / 2;
 
     final @Nullable Endpoint address;
-    final @Nullable URI web;
+    final @Nullable WebServer web;
     final ArrayDeque<Question> questions = new ArrayDeque<>();
     /** Block counts of requests not answered yet, by first block. */
     final Map<Long, Integer> requested = new HashMap<>();
@@ -103,7 +102,7 @@ final class Source {
     }
 
     /** A web server. */
-    Source(URI web) {
+    Source(WebServer web) {
         this.web = web;
         address = null;
     }

@@ -3,7 +3,7 @@ package shoal.verticles.piecefetcher;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import java.net.URI;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -118,7 +118,7 @@ final class Sources {
     }
 
     /** A web server. */
-    void add(URI web) {
+    void add(WebServer web) {
         if (all.size() < max) {
             all.add(new Source(web));
         }
@@ -149,7 +149,7 @@ final class Sources {
     private void connect(Source source) {
         source.state = Source.State.CONNECTING;
         source.lastWord = "does not answer yet";
-        URI web = source.web;
+        WebServer web = source.web;
         if (web != null) {
             source.state = Source.State.TALKING;
             if (source.key == null) {
@@ -167,10 +167,12 @@ final class Sources {
                 }
 
                 @Override
-                public void failed(WebSeed seed, String why, boolean forLong) {
+                public void failed(WebSeed seed, String why, boolean forLong, Duration pause) {
                     context.runOnContext(_ -> {
                         if (!over && source.seed == seed) {
                             source.failures += forLong ? MAX_RETRY_DOUBLINGS : 0;
+                            source.nextTryNanos =
+                                    Math.max(source.nextTryNanos, MachineDriver.nowNanos() + pause.toNanos());
                             drop(source, why);
                         }
                     });

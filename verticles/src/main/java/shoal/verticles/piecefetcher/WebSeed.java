@@ -1,274 +1,167 @@
 package shoal.verticles.piecefetcher;
 
 import java.io.IOException;
-import java.net.URI;
-import java.net.URLEncoder;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
-import java.net.http.HttpResponse.BodySubscribers;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.web.SystemTrustManager;
+import shoal.verticles.web.HttpStatusException;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.WebClient;
 
 /**
- * Speaks for a plain web server as a peer would: it has the whole file if the server says a file of that size is there and gives
- * ranges of it (RFC 9110, section 14), and knows the metadata if a .torrent lies beside the file. As in BEP 19, an address that ends
- * with a slash is a folder. What comes is verified as from anybody. Safe for several threads.
+ * Speaks for a {@link WebServer} as a peer would, until the first failure: it has the whole file if the server gives ranges of a file
+ * of that size. What comes is verified as from anybody. Each request runs on a virtual thread, where an interrupt closes the socket.
+ * Safe for several threads.
  */
 final class WebSeed {
-    private static final int MAX_CONCURRENT = 6;
-    private static final int MAX_TORRENT_BYTES = 8 << 20;
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final long MAX_PAUSE_SECONDS = 86_400;
 
-    /** One for the process: it keeps connections, and has no state of a fetch. */
-    private static final HttpClient HTTP = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .sslContext(SystemTrustManager.context(System.getenv()))
-            .followRedirects(HttpClient.Redirect.NORMAL)
-            .connectTimeout(Duration.ofSeconds(10))
-            .build();
-
-    /** Called on threads of the HTTP client. */
+    /** Called on the threads of requests; must not block. */
     interface Listener {
         void heard(WebSeed seed, Frame frame);
 
-        /** @param forLong whether it will not be better soon */
-        void failed(WebSeed seed, String why, boolean forLong);
+        /**
+         * @param forLong whether it will not be better soon
+         * @param pause that the server asks for; may be zero
+         */
+        void failed(WebSeed seed, String why, boolean forLong, Duration pause);
     }
 
-    private final URI address;
+    private interface Request {
+        Frame answer() throws IOException;
+    }
+
+    private final WebServer server;
     private final Supplier<@Nullable Metainfo> known;
     private final Listener listener;
     private final ArrayDeque<Frame.RequestPiece> waiting = new ArrayDeque<>();
-    private final Map<Frame.RequestPiece, CompletableFuture<?>> running = new HashMap<>();
+    private final Map<Thread, Frame> running = new HashMap<>();
     private boolean closed;
 
-    WebSeed(URI address, Supplier<@Nullable Metainfo> known, Listener listener) {
-        this.address = address;
+    WebSeed(WebServer server, Supplier<@Nullable Metainfo> known, Listener listener) {
+        this.server = server;
         this.known = known;
         this.listener = listener;
     }
 
     /** Takes what a fetch says to a peer. */
-    void send(Frame frame) {
+    synchronized void send(Frame frame) {
+        if (closed) {
+            return;
+        }
         switch (frame) {
             case Frame.ListFiles _ -> listener.heard(this, new Frame.FileList(List.of()));
-            case Frame.RequestMetadata(Hash256 hash) -> metadata(hash);
-            case Frame.Follow(Hash256 root) -> probe(root);
-            case Frame.RequestPiece request -> {
-                synchronized (this) {
-                    waiting.add(request);
-                }
-                work();
-            }
+            case Frame.RequestMetadata(Hash256 hash) -> start(frame, () -> metadata(hash));
+            case Frame.Follow(Hash256 root) -> start(frame, () -> probe(root));
+            case Frame.RequestPiece request -> waiting.add(request);
             case Frame.CancelRequest(Hash256 root, long firstBlock, int blockCount) ->
                 cancel(new Frame.RequestPiece(root, firstBlock, blockCount));
             default -> throw new IllegalStateException("a web server is not told " + frame.type());
         }
+        startWaiting();
     }
 
     synchronized void close() {
         closed = true;
         waiting.clear();
-        List.copyOf(running.values()).forEach(request -> request.cancel(true)); // which takes itself out
+        running.keySet().forEach(Thread::interrupt);
         running.clear();
     }
 
-    private URI file(Metainfo metainfo) {
-        String text = address.toString();
-        if (text.endsWith("/")) {
-            text += URLEncoder.encode(metainfo.name(), StandardCharsets.UTF_8).replace("+", "%20");
-        }
-        return URI.create(text);
-    }
-
-    private static HttpRequest get(URI file, long offset, long size) {
-        return HttpRequest.newBuilder(file)
-                .timeout(TIMEOUT)
-                .header("Range", "bytes=" + offset + "-" + (offset + size - 1))
-                .build();
-    }
-
-    /** Reads at most so many bytes of a part, and nothing of any other answer. */
-    private static HttpResponse.BodyHandler<byte[]> part(int size) {
-        return answer -> answer.statusCode() == 206
-                ? BodySubscribers.limiting(BodySubscribers.ofByteArray(), size)
-                : new Unread();
-    }
-
-    /** A body that is given up at once: it may be the whole file. */
-    private static final class Unread implements HttpResponse.BodySubscriber<byte[]> {
-        @Override
-        public CompletionStage<byte[]> getBody() {
-            return CompletableFuture.completedFuture(new byte[0]);
-        }
-
-        @Override
-        public void onSubscribe(Flow.Subscription subscription) {
-            subscription.cancel();
-        }
-
-        @Override
-        public void onNext(List<ByteBuffer> unwanted) {}
-
-        @Override
-        public void onError(Throwable failure) {}
-
-        @Override
-        public void onComplete() {}
-    }
-
-    // ------------------------------------------------------------------------------------------------ what is there
-
-    private void metadata(Hash256 hash) {
-        var none = new Frame.Refused(ErrorCode.NOT_FOUND, "there is no .torrent beside it");
-        boolean isFolder = address.toString().endsWith("/"); // in Shoal's own, hashes do as names
-        URI torrent = URI.create(address + (isFolder ? hash.toHex() : "") + ".torrent");
-        HttpRequest request = HttpRequest.newBuilder(torrent).timeout(TIMEOUT).build();
-        HTTP.sendAsync(request, BodyHandlers.limiting(BodyHandlers.ofByteArray(), MAX_TORRENT_BYTES))
-                .handle((response, _) -> {
-                    try {
-                        if (response != null && response.statusCode() == 200) {
-                            Metainfo found = Metainfo.parse(response.body());
-                            boolean right = found.piecesRoot().equals(hash)
-                                    || found.infoHash().hash().equals(hash);
-                            if (right) {
-                                return new Frame.Metadata(
-                                        ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer()));
-                            }
-                        }
-                    } catch (MalformedException | IllegalArgumentException noTorrent) {
-                        return none; // some servers answer a page for whatever is asked
-                    }
-                    return none;
-                })
-                .thenAccept(frame -> listener.heard(this, frame));
+    private Frame metadata(Hash256 hash) throws IOException {
+        return server.torrent(hash)
+                .<Frame>map(found ->
+                        new Frame.Metadata(ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer())))
+                .orElseGet(() -> new Frame.Refused(
+                        ErrorCode.NOT_FOUND, "there is no .torrent beside it; fetch takes one by --torrent"));
     }
 
     /** Asks for one byte: the answer tells the file's size, and whether ranges are given. */
-    private void probe(Hash256 root) {
-        Metainfo metainfo = known.get();
-        if (metainfo == null) {
-            throw new IllegalStateException("followed before it is known what");
+    private Frame probe(Hash256 root) throws IOException {
+        server.range(metainfo(), 0, 1);
+        return new Frame.Holding(
+                root, ByteBuffer.wrap(Bitfield.all(metainfo().pieces().count()).toBytes()));
+    }
+
+    private Frame blocks(Frame.RequestPiece asked) throws IOException {
+        int size = (int) metainfo().pieces().sizeOfBlocks(asked.firstBlock(), asked.blockCount());
+        byte[] bytes = server.range(metainfo(), asked.firstBlock() * Pieces.BLOCK_SIZE, size);
+        return new Frame.PieceData(asked.piecesRoot(), asked.firstBlock(), ByteBuffer.wrap(bytes));
+    }
+
+    private Metainfo metainfo() {
+        return Objects.requireNonNull(known.get(), "pieces are asked for only after the metadata");
+    }
+
+    private void startWaiting() {
+        while (!waiting.isEmpty() && running.size() < server.concurrency()) {
+            Frame.RequestPiece next = waiting.remove();
+            start(next, () -> blocks(next));
         }
-        HTTP.sendAsync(get(file(metainfo), 0, 1), part(1)).whenComplete((response, failure) -> {
-            String wrong = failure != null ? reason(failure) : wrong(response, 0, 1, metainfo.length());
-            if (wrong == null) {
-                byte[] all = Bitfield.all(metainfo.pieces().count()).toBytes();
-                listener.heard(this, new Frame.Holding(root, ByteBuffer.wrap(all)));
-            } else {
-                listener.failed(this, wrong, response != null);
+    }
+
+    private void start(Frame question, Request request) {
+        Thread thread = Thread.ofVirtual().name("web-seed").unstarted(() -> {
+            try {
+                answered(request.answer());
+            } catch (IOException failure) {
+                failed(failure);
+            } catch (RuntimeException failure) {
+                failed(new IOException(failure.getMessage(), failure));
             }
         });
+        running.put(thread, question);
+        thread.start();
     }
 
-    /** Why this is not the answer to a range request; null if it is. */
-    private static @Nullable String wrong(HttpResponse<?> response, long offset, long size, long fileSize) {
-        int status = response.statusCode();
-        if (status == 200) {
-            return "answers a request for a range with the whole file; only a server that gives ranges can be used";
+    private synchronized void answered(Frame answer) {
+        if (running.remove(Thread.currentThread()) != null) {
+            listener.heard(this, answer);
+            startWaiting();
         }
-        if (status != 206) {
-            return "answers " + status;
-        }
-        String range = response.headers().firstValue("Content-Range").orElse("none");
-        String expected = "bytes " + offset + "-" + (offset + size - 1) + "/" + fileSize;
-        return range.equals(expected)
-                ? null
-                : "has another file there: Content-Range is " + range + ", expected " + expected;
     }
 
-    private static String reason(Throwable failure) {
-        Throwable cause =
-                failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        if (cause instanceof IOException && cause.getMessage() != null) {
-            return cause.getMessage();
+    private synchronized void failed(IOException failure) {
+        Frame question = running.remove(Thread.currentThread());
+        if (question == null) {
+            return; // The request was cancelled.
         }
-        return cause instanceof java.net.ConnectException ? "does not answer" : cause.toString();
-    }
-
-    // ------------------------------------------------------------------------------------------------ pieces
-
-    private void work() {
-        Metainfo metainfo = known.get();
-        while (metainfo != null) {
-            Frame.RequestPiece next;
-            CompletableFuture<HttpResponse<byte[]>> answer;
-            long offset;
-            int size;
-            synchronized (this) {
-                if (closed || running.size() >= MAX_CONCURRENT || waiting.isEmpty()) {
-                    return;
-                }
-                next = waiting.remove();
-                offset = next.firstBlock() * Pieces.BLOCK_SIZE;
-                size = (int) metainfo.pieces().sizeOfBlocks(next.firstBlock(), next.blockCount());
-                answer = HTTP.sendAsync(get(file(metainfo), offset, size), part(size));
-                running.put(next, answer);
+        if (failure instanceof HttpStatusException refusal) {
+            int status = refusal.status();
+            if ((status == 429 || status == 503) && question instanceof Frame.RequestPiece) {
+                server.slowDown();
             }
-            answer.whenComplete((response, failure) -> answered(next, offset, size, metainfo, response, failure));
-        }
-    }
-
-    private void answered(
-            Frame.RequestPiece asked,
-            long offset,
-            int size,
-            Metainfo metainfo,
-            @Nullable HttpResponse<byte[]> response,
-            @Nullable Throwable failure) {
-        synchronized (this) {
-            running.remove(asked);
-            if (closed || answerIsUnwanted(failure)) {
-                return;
-            }
-        }
-        String wrong = failure != null || response == null
-                ? reason(failure == null ? new IOException("no answer") : failure)
-                : wrong(response, offset, size, metainfo.length());
-        if (wrong == null && response != null && response.body().length == size) {
-            listener.heard(
-                    this,
-                    new Frame.PieceData(asked.piecesRoot(), asked.firstBlock(), ByteBuffer.wrap(response.body())));
-            work();
+            long seconds = Math.min(refusal.retryAfterSeconds(), MAX_PAUSE_SECONDS);
+            String why = "answers " + status
+                    + (seconds > 0 ? " and asks to wait " + seconds + " s" : "")
+                    + (status == 401 || status == 403 ? "; it needs a valid login or a new link" : "");
+            listener.failed(
+                    this, why, !refusal.isTransient() && question instanceof Frame.Follow, Duration.ofSeconds(seconds));
         } else {
-            listener.failed(this, wrong == null ? "sent less than it said" : wrong, false);
+            listener.failed(
+                    this, WebClient.reason(failure), failure instanceof PermanentFailureException, Duration.ZERO);
         }
-    }
-
-    private static boolean answerIsUnwanted(@Nullable Throwable failure) {
-        return failure instanceof java.util.concurrent.CancellationException;
+        close();
     }
 
     private void cancel(Frame.RequestPiece request) {
-        CompletableFuture<?> answer;
-        synchronized (this) {
-            waiting.remove(request);
-            answer = running.remove(request);
+        waiting.remove(request);
+        for (Thread thread : List.copyOf(running.keySet())) {
+            if (running.remove(thread, request)) {
+                thread.interrupt();
+            }
         }
-        if (answer != null) {
-            answer.cancel(true);
-        }
-        work();
     }
 }

@@ -11,14 +11,14 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 
 /** Tells a model that is still being copied, however long that pauses: its header says where the last tensor ends. */
-final class GgufLength {
+public final class GgufLength {
     /** Letters and version: what is shorter does not say that it is a model. */
     private static final int LEAST_BYTES = 8;
 
     private GgufLength() {}
 
     /** @throws IOException in one line if the header of a GGUF file tells of more than its size in bytes; other files may have any */
-    static void requireAll(Path file, long size) throws IOException {
+    public static void requireAll(Path file, long size) throws IOException {
         if (size < LEAST_BYTES) {
             return;
         }

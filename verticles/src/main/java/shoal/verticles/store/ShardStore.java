@@ -251,6 +251,22 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
+    /** Takes up a file only if it has this info-hash. Any other file there stays unknown, and so is not served. */
+    public void adoptIfSame(Path file, InfoHash infoHash) throws IOException {
+        if (find(infoHash).filter(StoredFile::isWhole).isPresent()
+                || !Files.isRegularFile(file)
+                || !Files.isReadable(file)
+                || Files.size(file) == 0) {
+            return;
+        }
+        Path path = FileWriter.directoryOf(file).toRealPath().resolve(String.valueOf(file.getFileName()));
+        Fingerprint before = Fingerprint.of(path);
+        Metainfo found = hasher.hash(path, before);
+        if (found.infoHash().equals(infoHash)) {
+            registerWhole(found, path, before);
+        }
+    }
+
     /** One pass over a file that looks like this; where it lies becomes its name. @throws IOException if it changes meanwhile */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
         return hasher.hash(path, before);

@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.LinkText;
+import shoal.codec.base.WebAddress;
 
 /**
  * What has come of a file from a web server, of which nothing is known but the address: a directory named by the address' hash, with
@@ -33,15 +35,11 @@ public final class WebPart implements AutoCloseable {
      *
      * @param hash of the address
      * @param address without what may be secret in it
-     * @param size of the whole file, in bytes
+     * @param size of the whole file, in bytes; -1 if the server does not state it
      * @param mark what the server tells this version of the file by; empty if it does not
      */
-    public record Left(Path directory, String hash, String address, long size, long heldBytes, String mark) {
-        public String name() {
-            String path = URI.create(address).getPath();
-            return path.substring(path.lastIndexOf('/') + 1);
-        }
-
+    public record Left(
+            Path directory, String hash, String address, long size, long heldBytes, String mark, String name) {
         public Path path() {
             return directory.resolve(BYTES);
         }
@@ -77,11 +75,34 @@ public final class WebPart implements AutoCloseable {
         return read(directory);
     }
 
+    /**
+     * Takes over what came of the same file under an earlier signature: by an address that differs only in query or login, with the
+     * same entity tag, size and name.
+     *
+     * @throws IOException in one line if somebody is still fetching that
+     */
+    public void takeOver(URI address, long size, String entityTag, String name) throws IOException {
+        for (Path other : files(FileWriter.directoryOf(directory))) {
+            Left left = other.equals(directory) ? null : read(other);
+            if (left != null
+                    && left.address.equals(WebAddress.shown(address))
+                    && left.mark.equals(entityTag)
+                    && left.size == size
+                    && left.name.equals(name)) {
+                try (var earlier = new WebPart(other, StoreLock.take(other, name + " is being fetched"))) {
+                    begin(address, size, entityTag, name);
+                    Files.move(earlier.path(), path());
+                }
+                return;
+            }
+        }
+    }
+
     /** Forgets what is here: what comes now is of this version of the file. */
-    public void begin(URI address, long size, String mark) throws IOException {
+    public void begin(URI address, long size, String mark, String name) throws IOException {
         Files.deleteIfExists(path());
-        String shown = address.toString().replaceFirst("[?#].*", "").replaceFirst("//[^/]*@", "//");
-        byte[] note = (shown + "\n" + size + "\n" + mark + "\n").getBytes(StandardCharsets.UTF_8);
+        byte[] note = (WebAddress.shown(address) + "\n" + size + "\n" + mark + "\n" + name + "\n")
+                .getBytes(StandardCharsets.UTF_8);
         FileWriter.writeAtomically(directory.resolve(NOTE), ByteBuffer.wrap(note), false);
     }
 
@@ -129,6 +150,9 @@ public final class WebPart implements AutoCloseable {
     }
 
     private static @Nullable Left read(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return null; // File managers leave files of their own in a store that they copy.
+        }
         try {
             List<String> note = Files.readAllLines(directory.resolve(NOTE));
             long held = Files.size(directory.resolve(BYTES));
@@ -140,7 +164,10 @@ public final class WebPart implements AutoCloseable {
                             note.get(0),
                             Long.parseLong(note.get(1)),
                             held,
-                            note.get(2));
+                            note.get(2),
+                            note.size() > 3
+                                    ? note.get(3)
+                                    : LinkText.decode(note.get(0)).replaceFirst(".*/", ""));
         } catch (NoSuchFileException | NumberFormatException nothing) {
             return null;
         }

@@ -23,8 +23,8 @@ final class GrowingFile implements AutoCloseable {
 
     private final Path path;
     private final FileChannel channel;
-    private final long size;
     private final List<FutureTask<Boolean>> followers = new ArrayList<>();
+    private long size = -1;
     private long length;
     private boolean closed;
 
@@ -32,16 +32,21 @@ final class GrowingFile implements AutoCloseable {
         void take(long from, long to) throws IOException;
     }
 
-    /**
-     * @param kept how many of the bytes that are there stay
-     * @param hasher gets all bytes in order, in direct buffers of 1 MiB but for the last
-     */
-    GrowingFile(Path path, long kept, long size, Consumer<ByteBuffer> hasher) throws IOException {
+    /** @param kept how many of the bytes that are there stay */
+    GrowingFile(Path path, long kept) throws IOException {
         this.path = path;
-        this.size = size;
         this.length = kept;
         channel = FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
         channel.truncate(kept).position(kept);
+    }
+
+    /**
+     * Starts hashing and flushing. The appending thread calls it once, as soon as it knows the final size.
+     *
+     * @param hasher gets all bytes in order, in direct buffers of 1 MiB but for the last
+     */
+    void expect(long finalSize, Consumer<ByteBuffer> hasher) {
+        size = finalSize;
         ByteBuffer buffer = ByteBuffer.allocateDirect((int) Math.min(HASH_BYTES, size));
         follow("download-hash", HASH_BYTES, (from, to) -> {
             buffer.clear().limit((int) (to - from));
@@ -77,6 +82,7 @@ final class GrowingFile implements AutoCloseable {
         return !closed;
     }
 
+    /** The final size, or -1 while it is unknown. */
     long size() {
         return size;
     }

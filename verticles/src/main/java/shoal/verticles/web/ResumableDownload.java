@@ -12,7 +12,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.WebAddress;
 
 /** Downloads one file in one stream, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). */
 public final class ResumableDownload {
@@ -21,9 +23,9 @@ public final class ResumableDownload {
 
     private static final int BUFFER_BYTES = 1 << 18;
     private static final long WRITE_NANOS = 50_000_000;
-    private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18})");
+    private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18}|\\*)");
 
-    private final WebClient client;
+    private final RemoteFile remote;
     private final URI address;
     private final Duration timeout;
     private final long bytesPerSecond;
@@ -48,24 +50,31 @@ public final class ResumableDownload {
         Resume resume() throws IOException;
 
         /**
+         * Sees a response before the partial file is touched, and may refuse it. If {@link #resume} answers differently afterwards,
+         * the request is made again.
+         */
+        void inspect(WebResponse response) throws IOException;
+
+        /**
          * Accepts a response, or throws a {@link PermanentFailureException}.
          *
          * @param offset of its first byte; at 0 the partial file starts anew
          * @param size of the whole file, or -1 if the server does not state it
          * @param validator the strong ETag or the date; may be empty
-         * @return the size of the whole file
+         * @return the size of the whole file, or -1 to read until the body ends
          */
         long accept(long offset, long size, String validator) throws IOException;
 
         /** Starts a new hash, which another thread feeds with the whole file in multiples of 1 MiB. */
-        Consumer<ByteBuffer> newHasher(long size);
+        Consumer<ByteBuffer> newHasher(long size) throws IOException;
 
-        void progress(long done, long size);
+        /** @param size -1 while it is unknown */
+        void progress(long done, long size) throws IOException;
     }
 
     /** @param bytesPerSecond at most; 0 for no limit */
     public ResumableDownload(WebClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
-        this.client = client;
+        this.remote = new RemoteFile(client, address);
         this.address = address;
         this.timeout = timeout;
         this.bytesPerSecond = bytesPerSecond;
@@ -82,8 +91,9 @@ public final class ResumableDownload {
         try {
             while (true) {
                 try {
-                    attempt();
-                    return received;
+                    if (attempt()) {
+                        return received;
+                    }
                 } catch (IOException failure) {
                     if (file != null && file.length() > furthest) {
                         furthest = file.length();
@@ -97,7 +107,8 @@ public final class ResumableDownload {
         }
     }
 
-    private void attempt() throws IOException {
+    /** Returns false if the target has found earlier bytes to go on from. */
+    private boolean attempt() throws IOException {
         Resume resume = target.resume();
         var headers = new HashMap<String, String>();
         if (resume.offset > 0) {
@@ -106,50 +117,77 @@ public final class ResumableDownload {
                 headers.put("If-Range", resume.validator);
             }
         }
-        try (WebResponse response = client.get(address, headers, timeout)) {
+        try (WebResponse response = remote.get(headers, timeout)) {
             boolean isRange = response.status() == 206;
+            if (isRange && resume.offset > 0 && !continues(response, resume)) {
+                throw discard("the file there has changed");
+            }
+            target.inspect(response);
+            if (!target.resume().equals(resume)) {
+                return false;
+            }
             long offset = isRange ? resume.offset : 0;
             if (file != null && (offset == 0 || offset != file.length())) {
                 closeFile();
             }
             long size = target.accept(
-                    offset, isRange ? sizeOfWhole(response, offset) : response.length(), validator(response));
-            GrowingFile into =
-                    file != null ? file : new GrowingFile(target.partial(), offset, size, target.newHasher(size));
+                    offset, isRange ? sizeOfWhole(response, offset) : response.length(), response.validator());
+            GrowingFile into = file != null ? file : new GrowingFile(target.partial(), offset);
             file = into;
+            if (size >= 0 && into.size() < 0) {
+                into.expect(size, target.newHasher(size));
+            }
             receive(response.body(), into);
             into.finish();
+            return true;
         } catch (HttpStatusException failure) {
-            if (failure.status() != 416) {
-                throw failure;
-            }
-            closeFile();
-            Files.deleteIfExists(target.partial());
-            throw new IOException("the file there has become shorter", failure);
+            throw failure.status() == 416 ? discard("the file there has become shorter") : failure;
+        } catch (ZipException damaged) {
+            throw new PermanentFailureException(WebAddress.shown(address)
+                    + " comes with Content-Encoding: gzip, but is no valid gzip. Use another server.");
         }
+    }
+
+    /** Some servers ignore If-Range, and send a range of whatever version they have. */
+    private static boolean continues(WebResponse range, Resume resume) {
+        return !range.isEncoded()
+                && (resume.validator.isEmpty()
+                        || range.validator().isEmpty()
+                        || resume.validator.equals(range.validator())
+                        || resume.validator.equals(range.header("Last-Modified")));
+    }
+
+    /** Deletes the partial file, so that the next attempt starts anew. */
+    private IOException discard(String reason) throws IOException {
+        closeFile();
+        Files.deleteIfExists(target.partial());
+        return new IOException(reason);
     }
 
     private long sizeOfWhole(WebResponse response, long offset) throws PermanentFailureException {
         Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
         if (range.matches() && Long.parseLong(range.group(1)) == offset) {
+            if (range.group(2).equals("*")) {
+                return -1;
+            }
             long size = Long.parseLong(range.group(2));
-            if (size > offset && (file == null || file.size() == size)) {
+            if (size > offset && (file == null || file.size() < 0 || file.size() == size)) {
                 return size;
             }
         }
         throw new PermanentFailureException(
-                WebClient.shown(address) + " answers another range than was asked for. Use another server.");
-    }
-
-    private static String validator(WebResponse response) {
-        String tag = response.header("ETag");
-        return tag.isEmpty() || tag.startsWith("W/") ? response.header("Last-Modified") : tag;
+                WebAddress.shown(address) + " answers another range than was asked for. Use another server.");
     }
 
     private void receive(InputStream body, GrowingFile into) throws IOException {
         var buffer = new byte[bytesPerSecond > 0 ? Math.clamp(bytesPerSecond / 20, 1, BUFFER_BYTES) : BUFFER_BYTES];
-        while (into.length() < into.size()) {
-            copySome(body, buffer, into);
+        while (into.length() != into.size()) {
+            if (!copySome(body, buffer, into)) {
+                if (into.size() >= 0) {
+                    throw new IOException("the connection ended early");
+                }
+                into.expect(into.length(), target.newHasher(into.length()));
+            }
             target.progress(into.length(), into.size());
             if (bytesPerSecond > 0) {
                 LockSupport.parkNanos((long) (1e9 * received / bytesPerSecond) - (System.nanoTime() - startNanos));
@@ -157,19 +195,21 @@ public final class ResumableDownload {
         }
     }
 
-    /** Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. */
-    private void copySome(InputStream body, byte[] buffer, GrowingFile into) throws IOException {
-        int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, into.size() - into.length());
+    /** Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. False at the end. */
+    private boolean copySome(InputStream body, byte[] buffer, GrowingFile into) throws IOException {
+        long missing = into.size() < 0 ? Long.MAX_VALUE : into.size() - into.length();
+        int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, missing);
         long begun = System.nanoTime();
         int filled = 0;
         try {
             do {
                 int count = body.read(buffer, filled, wanted - filled);
                 if (count < 0) {
-                    throw new IOException("the connection ended early");
+                    return false;
                 }
                 filled += count;
             } while (filled < wanted && System.nanoTime() - begun < WRITE_NANOS);
+            return true;
         } finally {
             received += filled;
             into.append(buffer, filled);

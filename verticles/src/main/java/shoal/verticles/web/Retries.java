@@ -3,15 +3,8 @@ package shoal.verticles.web;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.FileSystemException;
-import java.security.cert.CertificateException;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.ZonedDateTime;
-import java.time.format.DateTimeFormatter;
-import java.time.format.DateTimeParseException;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** Decides whether a failed request is tried again, and waits: as long as the server asks, or with exponential backoff. */
 public final class Retries {
@@ -19,7 +12,6 @@ public final class Retries {
     private static final long MAX_WAIT_SECONDS = 310;
 
     private static final long FIRST_BACKOFF_MILLIS = 400;
-    private static final Pattern RATE_LIMIT_RESET = Pattern.compile(";\\s*t\\s*=\\s*(\\d{1,9})");
 
     private final int attempts;
     private final Sleeper sleeper;
@@ -49,7 +41,7 @@ public final class Retries {
         if (isPermanent(failure) || failures >= attempts) {
             throw failure;
         }
-        long asked = failure instanceof HttpStatusException status ? askedSeconds(status) : 0;
+        long asked = failure instanceof HttpStatusException status ? status.retryAfterSeconds() : 0;
         if (asked > 0) {
             String line = failure.getMessage() + " and asks to wait " + asked + " s";
             if (asked > MAX_WAIT_SECONDS) {
@@ -69,23 +61,7 @@ public final class Retries {
     private static boolean isPermanent(IOException failure) {
         return failure instanceof PermanentFailureException
                 || failure instanceof FileSystemException
-                || failure.getCause() instanceof CertificateException
+                || WebClient.isUntrusted(failure)
                 || (failure instanceof HttpStatusException status && !status.isTransient());
-    }
-
-    /** Reads Retry-After (RFC 9110, section 10.2.3), or else the RateLimit header that the hub sends. */
-    private static long askedSeconds(HttpStatusException failure) {
-        String after = failure.header("Retry-After");
-        if (after.matches("\\d{1,18}")) {
-            return Long.parseLong(after);
-        }
-        try {
-            Instant until = ZonedDateTime.parse(after, DateTimeFormatter.RFC_1123_DATE_TIME)
-                    .toInstant();
-            return Duration.between(Instant.now(), until).toSeconds() + 1;
-        } catch (DateTimeParseException noDate) {
-            Matcher reset = RATE_LIMIT_RESET.matcher(failure.header("RateLimit"));
-            return failure.status() == 429 && reset.find() ? Long.parseLong(reset.group(1)) + 1 : 0;
-        }
     }
 }

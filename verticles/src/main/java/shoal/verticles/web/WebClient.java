@@ -6,17 +6,20 @@ import java.net.HttpURLConnection;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.WebAddress;
 
 /**
- * GET requests with the environment's proxies and certificates, for one thread. It uses {@link HttpURLConnection}, whose blocking
+ * GET requests with the environment's proxies, certificates and logins; thread-safe. It uses {@link HttpURLConnection}, whose blocking
  * TLS costs about half the processor time of {@code java.net.http} for one large file.
  */
 public final class WebClient {
@@ -26,27 +29,15 @@ public final class WebClient {
 
     private final Map<String, String> environment;
     private final Proxies proxies;
-    private final @Nullable Bearer bearer;
+    private final Tokens tokens;
     private @Nullable SSLSocketFactory tls;
+    private @Nullable Netrc netrc;
 
-    /** A token that is sent only to the scheme, host and port of {@code origin}. */
-    public record Bearer(URI origin, String token) {
-        boolean isFor(URI address) {
-            return origin.getScheme().equalsIgnoreCase(address.getScheme())
-                    && origin.getHost().equalsIgnoreCase(address.getHost())
-                    && port(origin) == port(address);
-        }
-
-        @Override
-        public String toString() {
-            return "token for " + origin;
-        }
-    }
-
-    public WebClient(Map<String, String> environment, @Nullable Bearer bearer) {
+    /** Reads no file before the first request. */
+    public WebClient(Map<String, String> environment, Tokens tokens) {
         this.environment = environment;
         this.proxies = new Proxies(environment);
-        this.bearer = bearer;
+        this.tokens = tokens;
     }
 
     /**
@@ -56,9 +47,14 @@ public final class WebClient {
      * @throws HttpStatusException unless the status is 200 or 206
      */
     public WebResponse get(URI address, Map<String, String> headers, Duration timeout) throws IOException {
-        URI next = address;
+        return get(address, address, headers, timeout);
+    }
+
+    /** @param start where {@code address} is known to redirect to */
+    WebResponse get(URI address, URI start, Map<String, String> headers, Duration timeout) throws IOException {
+        URI next = start;
         for (int hop = 0; hop <= MAX_REDIRECTS; hop++) {
-            WebResponse response = send(next, headers, timeout);
+            WebResponse response = send(address, next, headers, timeout);
             if (response.status() == 200 || response.status() == 206) {
                 return response;
             }
@@ -71,34 +67,35 @@ public final class WebClient {
             }
         }
         throw new PermanentFailureException(
-                shown(address) + " redirects more than " + MAX_REDIRECTS + " times. Check the address.");
+                WebAddress.shown(address) + " redirects more than " + MAX_REDIRECTS + " times. Check the address.");
     }
 
     /** Resolves a link that a server gave, and refuses one that leads from HTTPS to anything else. */
     public static URI follow(URI from, String link) throws PermanentFailureException {
         URI to;
         try {
-            to = from.resolve(link.replace(" ", "%20"));
+            // URI.resolve follows RFC 2396, which drops the last segment before a link that is only a query.
+            to = from.resolve(WebAddress.escape(link.startsWith("?") ? from.getRawPath() + link : link));
         } catch (IllegalArgumentException malformed) {
-            throw new PermanentFailureException(shown(from) + " redirects to a malformed address. Use another server.");
+            throw new PermanentFailureException(
+                    WebAddress.shown(from) + " redirects to a malformed address. Use another server.");
         }
         if (isSecure(from) && !isSecure(to)) {
-            throw new PermanentFailureException(
-                    shown(from) + " redirects to " + shown(to) + ", which is not encrypted. Use another server.");
+            throw new PermanentFailureException(WebAddress.shown(from) + " redirects to " + WebAddress.shown(to)
+                    + ", which is not encrypted. Use another server.");
         }
         return to;
     }
 
-    private WebResponse send(URI address, Map<String, String> headers, Duration timeout) throws IOException {
+    private WebResponse send(URI asked, URI address, Map<String, String> headers, Duration timeout) throws IOException {
         if (!isHttp(address)) {
-            throw new PermanentFailureException(shown(address) + " is no http or https address. Check the address.");
+            throw new PermanentFailureException(
+                    WebAddress.shown(address) + " is no http or https address. Check the address.");
         }
-        HttpURLConnection connection = proxies.open(URI.create(address.toASCIIString()));
+        HttpURLConnection connection =
+                proxies.open(URI.create(address.toASCIIString().replaceFirst("^(\\w+://)[^/?#]*@", "$1")));
         if (connection instanceof HttpsURLConnection secure) {
-            if (tls == null) {
-                tls = SystemTrustManager.context(environment).getSocketFactory();
-            }
-            secure.setSSLSocketFactory(tls);
+            secure.setSSLSocketFactory(tls());
         }
         connection.setInstanceFollowRedirects(false);
         connection.setConnectTimeout(CONNECT_MILLIS);
@@ -106,15 +103,58 @@ public final class WebClient {
         connection.setRequestProperty("User-Agent", "shoal");
         connection.setRequestProperty("Accept-Encoding", "identity");
         headers.forEach(connection::setRequestProperty);
-        if (bearer != null && bearer.isFor(address)) {
-            connection.setRequestProperty("Authorization", "Bearer " + bearer.token);
+        String authorization = authorization(asked, address);
+        if (!authorization.isEmpty()) {
+            connection.setRequestProperty("Authorization", authorization);
         }
         try {
-            return new WebResponse(connection, address);
-        } catch (ConnectException | UnknownHostException failure) {
-            URI proxy = proxies.proxyFor(address);
-            throw proxy == null ? failure : new IOException("the proxy " + shown(proxy) + " does not answer");
+            var response = new WebResponse(connection, address);
+            if (response.status() != 407) {
+                return response;
+            }
+            response.close();
+        } catch (IOException failure) {
+            throw proxies.explain(address, failure);
         }
+        throw Proxies.loginRefused();
+    }
+
+    /** A login in the address comes first, then a token, then .netrc. Empty if none is meant for this server. */
+    private String authorization(URI asked, URI address) throws IOException {
+        String login = (isSameOrigin(asked, address) ? asked : address).getUserInfo();
+        if (login == null) {
+            String token = tokens.tokenFor(address);
+            if (!token.isEmpty()) {
+                return "Bearer " + token;
+            }
+            login = netrc().login(address.getHost());
+        }
+        if (login == null) {
+            return "";
+        }
+        String pair = login.contains(":") ? login : login + ":";
+        return "Basic " + Base64.getEncoder().encodeToString(pair.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private synchronized Netrc netrc() throws IOException {
+        if (netrc == null) {
+            netrc = Netrc.of(environment);
+        }
+        return netrc;
+    }
+
+    private synchronized SSLSocketFactory tls() {
+        if (tls == null) {
+            tls = SystemTrustManager.context(environment).getSocketFactory();
+        }
+        return tls;
+    }
+
+    /** Whether two http or https addresses have the same scheme, host and port. */
+    public static boolean isSameOrigin(URI one, URI other) {
+        return isSecure(one) == isSecure(other)
+                && one.getHost().equalsIgnoreCase(other.getHost())
+                && port(one) == port(other);
     }
 
     /** Whether a request can be sent to this address. */
@@ -132,9 +172,9 @@ public final class WebClient {
         return address.getPort() >= 0 ? address.getPort() : isSecure(address) ? 443 : 80;
     }
 
-    /** The address without login and query, which may be secret. */
-    public static String shown(URI address) {
-        return address.toString().replaceFirst("[?#].*", "").replaceFirst("//[^/]*@", "//");
+    /** Whether a request failed on the server's certificate, which no further attempt changes. */
+    public static boolean isUntrusted(IOException failure) {
+        return failure.getCause() instanceof CertificateException;
     }
 
     /** Why a request failed, as a clause for the user. */
@@ -143,10 +183,11 @@ public final class WebClient {
             return "this system does not trust the server's certificate (" + refused.getMessage() + ")";
         }
         return switch (failure) {
+            case PermanentFailureException _ -> String.valueOf(failure.getMessage());
             case UnknownHostException _ -> "there is no host by that name";
             case ConnectException _ -> "nobody answers there";
             case SocketTimeoutException _ -> "the server has sent nothing for too long";
-            default -> Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+            default -> WebAddress.redact(Objects.requireNonNullElse(failure.getMessage(), failure.toString()));
         };
     }
 }

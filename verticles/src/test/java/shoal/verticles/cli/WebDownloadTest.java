@@ -14,14 +14,19 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.Pieces;
+import shoal.verticles.web.Tokens;
+import shoal.verticles.web.WebClient;
 
 class WebDownloadTest {
+    private static final WebClient CLIENT = new WebClient(Map.of(), Tokens.NONE);
+
     @Test
     void refusesAFileForWhichThereIsNoRoom(@TempDir Path directory) throws IOException {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -33,9 +38,8 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            var download =
-                    new WebDownload(address, directory.resolve("model.gguf"), directory, 0, new TransferProgress(true));
-            var refused = assertThrows(IOException.class, download::run);
+            var download = new WebDownload(address, directory, directory, 0, new TransferProgress(true));
+            var refused = assertThrows(IOException.class, () -> download.run(CLIENT));
             assertTrue(
                     String.valueOf(refused.getMessage()).startsWith("model.gguf needs 17,592,186,044,416 bytes in "),
                     refused::getMessage);
@@ -58,7 +62,7 @@ class WebDownloadTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
-            new WebDownload(address, directory.resolve("model.gguf"), directory, 0, new TransferProgress(true)).run();
+            new WebDownload(address, directory, directory, 0, new TransferProgress(true)).run(CLIENT, _ -> {});
             assertNull(upgrade.get());
         } finally {
             server.stop(0);
@@ -82,6 +86,7 @@ class WebDownloadTest {
                 exchange.getResponseBody().write(old, 0, old.length / 2); // and breaks off
             } else if (request == 1) {
                 exchange.sendResponseHeaders(200, Pieces.MAX_LENGTH);
+                exchange.getResponseBody().write(now, 0, 1);
             } else {
                 boolean rest = "\"new\"".equals(exchange.getRequestHeaders().getFirst("If-Range"));
                 int from = rest ? Integer.parseInt(range.substring(6, range.length() - 1)) : 0;
@@ -98,8 +103,10 @@ class WebDownloadTest {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
             Path place = directory.resolve("model.gguf");
             var progress = new TransferProgress(true);
-            assertThrows(IOException.class, () -> new WebDownload(address, place, directory, 0, progress).run());
-            new WebDownload(address, place, directory, 0, progress).run();
+            assertThrows(
+                    IOException.class,
+                    () -> new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {}));
+            new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {});
             assertArrayEquals(now, Files.readAllBytes(place));
         } finally {
             server.stop(0);
@@ -130,13 +137,14 @@ class WebDownloadTest {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/model.gguf");
             var progress = new TransferProgress(true);
             var taken = assertThrows(
-                    IOException.class, () -> new WebDownload(address, place, directory, 0, progress).run());
+                    IOException.class,
+                    () -> new WebDownload(address, directory, directory, 0, progress).run(CLIENT, _ -> {}));
             assertTrue(String.valueOf(taken.getMessage()).contains("so the file stays at"), taken::getMessage);
             Files.delete(place);
             assertEquals(
                     1,
-                    new WebDownload(address, place, directory, 0, progress)
-                            .run()
+                    new WebDownload(address, directory, directory, 0, progress)
+                            .run(CLIENT, _ -> {})
                             .http());
             assertArrayEquals(bytes, Files.readAllBytes(place));
         } finally {

@@ -207,6 +207,20 @@ public final class LocalHub implements AutoCloseable {
         return true;
     }
 
+    /** Sends the range that the request asks for, or else all, with its length. */
+    public static boolean range(HttpExchange exchange, byte[] bytes) throws IOException {
+        String[] range = header(exchange, "Range").split("[=-]", -1);
+        if (range.length < 3) {
+            return beginning(exchange, bytes, bytes.length);
+        }
+        int first = Integer.parseInt(range[1]);
+        int last = range[2].isEmpty() ? bytes.length - 1 : Integer.parseInt(range[2]);
+        exchange.getResponseHeaders().set("Content-Range", "bytes " + first + "-" + last + "/" + bytes.length);
+        exchange.sendResponseHeaders(206, last - first + 1);
+        exchange.getResponseBody().write(bytes, first, last - first + 1);
+        return true;
+    }
+
     /** Promises the whole file and sends its first bytes. */
     public static boolean beginning(HttpExchange exchange, byte[] bytes, int count) throws IOException {
         exchange.sendResponseHeaders(200, bytes.length);

@@ -136,6 +136,12 @@ class ModelResolverTest {
         assertEquals(
                 List.of("", "bytes=1234567-"),
                 hub.downloads().stream().map(LocalHub.Request::range).toList());
+        assertEquals(
+                1,
+                hub.requests.stream()
+                        .filter(request -> request.path().contains("/resolve/"))
+                        .count(),
+                "the signed target is used again");
     }
 
     @Test
@@ -158,6 +164,9 @@ class ModelResolverTest {
         assertRefused(NAME, "m.gguf arrived with the hash");
         hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.content(exchange, new byte[134], "");
         assertRefused(NAME, "with 1,000 bytes, but the server offers 134");
+        hub.fault = exchange -> LocalHub.isDownload(exchange)
+                && LocalHub.content(exchange, "<html>Log in".getBytes(StandardCharsets.UTF_8), "");
+        assertRefused(NAME, "/lfs/m.gguf sends a web page in place of m.gguf");
         assertArrayEquals(new String[0], cached("blobs").toFile().list());
     }
 

@@ -1,0 +1,25 @@
+package shoal.verticles.hub;
+
+import java.io.IOException;
+import java.net.URI;
+import java.util.Map;
+import shoal.codec.base.WebAddress;
+import shoal.verticles.web.Tokens;
+import shoal.verticles.web.WebClient;
+
+/** The user's access token for URLs on the hub. It is read only when a request goes there. */
+public final class HubToken implements Tokens {
+    private final HubSettings settings;
+
+    public HubToken(Map<String, String> environment) {
+        settings = new HubSettings(environment);
+    }
+
+    @Override
+    public String tokenFor(URI address) throws IOException {
+        boolean isHub = WebAddress.tryParse(settings.endpoint())
+                .filter(hub -> WebClient.isSameOrigin(hub, address))
+                .isPresent();
+        return isHub ? settings.token() : "";
+    }
+}

@@ -1,0 +1,59 @@
+package shoal.verticles.web;
+
+import java.io.IOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A file that is asked for range by range. The target of its redirects is used until it fails, because hubs sign such targets for an
+ * hour and count each request for a new one against a rate limit. Thread-safe.
+ */
+public final class RemoteFile {
+    private final WebClient client;
+    private final URI address;
+    private final AtomicReference<URI> target;
+
+    public RemoteFile(WebClient client, URI address) {
+        this.client = client;
+        this.address = address;
+        this.target = new AtomicReference<>(address);
+    }
+
+    /** As {@link WebClient#get}. */
+    public WebResponse get(Map<String, String> headers, Duration timeout) throws IOException {
+        URI known = Objects.requireNonNull(target.get());
+        WebResponse response = known.equals(address) ? null : askTarget(known, headers, timeout);
+        if (response == null) {
+            response = client.get(address, headers, timeout);
+            target.set(response.address());
+        }
+        return response;
+    }
+
+    /** Null if the target has expired, which servers tell by 400, 401, 403, 404, 410 or a page. */
+    private @Nullable WebResponse askTarget(URI known, Map<String, String> headers, Duration timeout)
+            throws IOException {
+        try {
+            WebResponse response = client.get(address, known, headers, timeout);
+            if (response.status() == 206 || !response.header("Content-Type").matches("(?i).*(text/|html|xml|json).*")) {
+                return response;
+            }
+            response.close();
+        } catch (HttpStatusException refusal) {
+            if (refusal.status() == 429 || refusal.retryAfterSeconds() > 0) {
+                throw refusal;
+            }
+        } catch (IOException failure) {
+            if (!Thread.currentThread().isInterrupted()) { // A cancelled request says nothing about the target.
+                target.compareAndSet(known, address);
+            }
+            throw failure;
+        }
+        target.compareAndSet(known, address);
+        return null;
+    }
+}

@@ -1,0 +1,128 @@
+package shoal.verticles.piecefetcher;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.MerkleTree;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.Frame;
+import shoal.verticles.hub.LocalHub;
+import shoal.verticles.web.Tokens;
+import shoal.verticles.web.WebClient;
+
+@Timeout(60)
+class WebSeedTest {
+    private final LocalHub host = new LocalHub();
+    private final byte[] bytes = new byte[100_000];
+    private final Metainfo metainfo;
+
+    WebSeedTest() {
+        new Random(1).nextBytes(bytes);
+        var tree = new MerkleTree(Pieces.of(bytes.length));
+        tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
+        metainfo = Metainfo.of("m.gguf", tree.finish());
+    }
+
+    @AfterEach
+    void stop() {
+        host.close();
+    }
+
+    @Test
+    void usesASignedTargetUntilItExpires() throws IOException {
+        var valid = new AtomicInteger();
+        host.fault = exchange -> {
+            String path = exchange.getRequestURI().getPath();
+            return path.equals("/" + valid)
+                    ? LocalHub.range(exchange, bytes)
+                    : LocalHub.status(exchange, path.equals("/m.gguf") ? 302 : 403, "Location", "/" + valid);
+        };
+        WebServer server = server(Map.of());
+        for (int i = 0; i < 4; i++) {
+            valid.set(i / 2);
+            assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
+        }
+        assertEquals(
+                List.of("/m.gguf", "/0", "/0", "/0", "/m.gguf", "/1", "/1"),
+                host.requests.stream().map(LocalHub.Request::path).toList());
+    }
+
+    @Test
+    void goesThroughTheProxyAndKeepsTheFoldersSignature() throws IOException {
+        try (var proxy = new LocalHub()) {
+            proxy.fault =
+                    exchange -> exchange.getRequestURI().toString().equals(host.endpoint() + "/m.gguf.torrent?secret")
+                            ? LocalHub.range(exchange, metainfo.toTorrent())
+                            : LocalHub.status(exchange, 404, "Server", "proxy");
+            WebServer server = server(Map.of("HTTP_PROXY", proxy.endpoint()));
+            assertEquals(Optional.of(metainfo), server.torrent(metainfo.piecesRoot()));
+            assertEquals(List.of(), host.requests);
+            assertEquals(host.endpoint() + "/", new Source(server).toString());
+        }
+    }
+
+    @Test
+    void asksByHashWhereANameIsAmbiguous() throws IOException {
+        host.fault = exchange -> exchange.getRequestURI()
+                        .getPath()
+                        .equals("/" + metainfo.piecesRoot().toHex())
+                ? LocalHub.range(exchange, bytes)
+                : LocalHub.status(exchange, 409, "Server", "shoal");
+        assertArrayEquals(bytes, server(Map.of()).range(metainfo, 0, bytes.length));
+    }
+
+    @Test
+    void saysWhyAServerFailsAndForHowLong() {
+        WebServer server = server(Map.of());
+        host.fault = exchange -> LocalHub.status(exchange, 503, "Retry-After", "7");
+        assertEquals("PT7S answers 503 and asks to wait 7 s", ask(server));
+        assertEquals(3, server.concurrency());
+        host.fault = exchange -> LocalHub.content(exchange, "<html>".getBytes(StandardCharsets.UTF_8), "");
+        assertTrue(ask(server).contains("a web page"));
+        host.fault = exchange -> {
+            exchange.getResponseHeaders().set("Content-Encoding", "gzip");
+            return LocalHub.range(exchange, bytes);
+        };
+        assertTrue(ask(server).contains("Content-Encoding: gzip"));
+    }
+
+    private String ask(WebServer server) {
+        var outcome = new CompletableFuture<String>();
+        var listener = new WebSeed.Listener() {
+            @Override
+            public void heard(WebSeed seed, Frame frame) {
+                outcome.complete("answered");
+            }
+
+            @Override
+            public void failed(WebSeed seed, String why, boolean forLong, Duration pause) {
+                outcome.complete(pause + " " + why);
+            }
+        };
+        new WebSeed(server, () -> metainfo, listener).send(new Frame.RequestPiece(metainfo.piecesRoot(), 0, 1));
+        return outcome.orTimeout(50, TimeUnit.SECONDS).join();
+    }
+
+    private WebServer server(Map<String, String> environment) {
+        URI folder = URI.create(host.endpoint().replace("//", "//me:secret@") + "/?secret");
+        return new WebServer(new WebClient(environment, Tokens.NONE), folder, "m.gguf");
+    }
+}
