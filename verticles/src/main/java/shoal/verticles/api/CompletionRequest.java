@@ -102,28 +102,24 @@ record CompletionRequest(
                 0);
     }
 
-    /** A message as templates want it: texts in parts are joined, since most templates take one text. */
+    /** Checks a message. The model's template decides later which form it takes. */
     private static Map<String, @Nullable Object> message(JsonNode message, String path) {
         if (!(message instanceof ObjectNode object) || !object.path("role").isString()) {
             throw ApiException.wrong(path, path + " must be an object with a role and a content");
         }
-        var map = new LinkedHashMap<>(JSON.convertValue(object, OBJECT));
         JsonNode content = object.path("content");
         if (content instanceof ArrayNode parts) {
-            var text = new StringBuilder();
             for (JsonNode part : parts) {
                 if (!part.path("type").asString("").equals("text")
                         || !part.path("text").isString()) {
                     throw ApiException.wrong(
                             path + ".content", path + ".content has a part that is no text; only texts are understood");
                 }
-                text.append(part.get("text").asString());
             }
-            map.put("content", text.toString());
         } else if (isGiven(content) && !content.isString()) {
             throw ApiException.wrong(path + ".content", path + ".content is " + kind(content) + ", it must be a text");
         }
-        return map;
+        return JSON.convertValue(object, OBJECT);
     }
 
     private static CompletionRequest of(ObjectNode body, Local.Prompt prompt, int defaultTokens) {

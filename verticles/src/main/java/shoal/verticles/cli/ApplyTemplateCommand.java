@@ -12,7 +12,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.ArgGroup;
@@ -23,6 +25,7 @@ import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
@@ -33,6 +36,10 @@ import tools.jackson.databind.json.JsonMapper;
         description = "Print the prompt that a chat template makes of a conversation.",
         mixinStandardHelpOptions = true)
 final class ApplyTemplateCommand implements Callable<Integer> {
+    /** Keys that clients and transformers pass to every template, whether it reads them or not. */
+    private static final Pattern USUAL_KEY =
+            Pattern.compile("role|content|name|tool_calls|tool_call_id|reasoning_content|documents|\\w+_token");
+
     @ArgGroup(multiplicity = "1")
     @SuppressWarnings("NullAway.Init")
     private From from;
@@ -58,6 +65,12 @@ final class ApplyTemplateCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print {\"prompt\":…} instead of the prompt.")
     private boolean json;
 
+    @Option(
+            names = "--raw",
+            description = "Pass the messages on unchanged, as transformers does. Without this they are first brought"
+                    + " into the form that the template reads, as in chat and the API.")
+    private boolean raw;
+
     @Override
     public Integer call() throws IOException {
         Map<String, @Nullable Object> variables = variables();
@@ -66,7 +79,8 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         Object generates = variables.remove("add_generation_prompt");
         LocalDateTime now = now(variables.remove("now"));
         if (!(messages instanceof List<?> list)) {
-            throw wrong("has no list 'messages'");
+            throw wrong("has no list 'messages'"
+                    + (variables.isEmpty() ? "" : "; its other keys are " + String.join(", ", variables.keySet())));
         }
         if (tools != null && !(tools instanceof List<?>)) {
             throw wrong("has 'tools' that are no list");
@@ -77,7 +91,10 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         Path source = from.template != null ? from.template : Models.resolve(Objects.requireNonNull(from.model));
         String prompt;
         try {
-            prompt = template(source).render(list, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
+            ChatTemplate template = template(source);
+            warnOfUnknownKeys(template, variables, list);
+            List<?> adapted = raw ? list : template.adapt(list, (List<?>) tools, variables);
+            prompt = template.render(adapted, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
         } catch (TemplateException failure) {
             throw LocalModel.inFile(source, failure);
         }
@@ -89,6 +106,22 @@ final class ApplyTemplateCommand implements Callable<Integer> {
             out.flush();
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    /** A template may read any key, and one input often serves several templates, so an unknown key is no error. */
+    private void warnOfUnknownKeys(ChatTemplate template, Map<String, @Nullable Object> variables, List<?> messages) {
+        var keys = new TreeSet<>(variables.keySet());
+        for (Object message : messages) {
+            if (message instanceof Map<?, ?> fields) {
+                fields.keySet().forEach(key -> keys.add(String.valueOf(key)));
+            }
+        }
+        keys.removeAll(template.words());
+        keys.removeIf(USUAL_KEY.asMatchPredicate());
+        if (!keys.isEmpty()) {
+            System.err.println(Main.printable("shoal: " + input + " has keys that the template does not know: "
+                    + String.join(", ", keys) + ". Check their spelling."));
+        }
     }
 
     private ChatTemplate template(Path source) throws IOException {
@@ -104,13 +137,16 @@ final class ApplyTemplateCommand implements Callable<Integer> {
 
     @SuppressWarnings("unchecked") // JSON objects have texts as keys
     private Map<String, @Nullable Object> variables() throws IOException {
+        String text = TextFile.read(input);
         try {
-            Object read = JsonMapper.shared().readValue(TextFile.read(input), Object.class);
+            Object read = JsonMapper.shared().treeToValue(JsonText.parse(text), Object.class);
             if (read instanceof Map<?, ?> map) {
                 return new LinkedHashMap<>((Map<String, @Nullable Object>) map);
             }
         } catch (JacksonException noJson) {
             throw wrong(JsonFault.of(noJson));
+        } catch (MalformedException repeatedKey) {
+            throw LocalModel.inFile(input, repeatedKey);
         }
         throw wrong("is no JSON object");
     }

@@ -20,6 +20,7 @@ import shoal.bridge.generate.Drafter;
 import shoal.bridge.generate.Generation;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.wire.Sampling;
@@ -101,9 +102,10 @@ final class ChatCommand implements Callable<Integer> {
                 Drafter drafter = draftOptions.open(
                         local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
-            ChatPrompt prompt;
+            ChatEncoder prompt;
             try {
-                prompt = ChatPrompt.of(local.header(), source);
+                prompt = ChatPrompt.of(local.header(), source)
+                        .encoder(local.generator().tokenizer());
             } catch (RuntimeException failure) {
                 throw LocalModel.inFile(template == null ? model : template, failure);
             }
@@ -196,7 +198,7 @@ final class ChatCommand implements Callable<Integer> {
         private final LocalGenerator generator;
         private final LocalGenerator.Context context;
         private final int contextLength;
-        private final ChatPrompt prompt;
+        private final ChatEncoder prompt;
         private final Sampling sampling;
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
@@ -206,7 +208,7 @@ final class ChatCommand implements Callable<Integer> {
                 LocalGenerator generator,
                 LocalGenerator.Context context,
                 int contextLength,
-                ChatPrompt prompt,
+                ChatEncoder prompt,
                 Sampling sampling,
                 @Nullable Drafter drafter) {
             this.generator = generator;
@@ -261,7 +263,7 @@ final class ChatCommand implements Callable<Integer> {
         void ask(String question) {
             messages.add(ChatPrompt.message("user", question));
             try {
-                int[] ids = prompt.tokens(generator.tokenizer(), messages);
+                int[] ids = prompt.encode(messages, null, Map.of());
                 int room = contextLength - ids.length;
                 if (room < 1) {
                     throw new IllegalArgumentException("the conversation has " + ids.length

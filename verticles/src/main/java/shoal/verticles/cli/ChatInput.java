@@ -2,9 +2,8 @@ package shoal.verticles.cli;
 
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
+import java.nio.charset.CharacterCodingException;
 import java.util.List;
 import org.jline.reader.EndOfFileException;
 import org.jline.reader.LineReader;
@@ -15,6 +14,7 @@ import org.jline.reader.impl.completer.StringsCompleter;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
 import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.TextFile;
 
 /** Where the messages of a chat come from. */
 interface ChatInput extends AutoCloseable {
@@ -81,8 +81,8 @@ interface ChatInput extends AutoCloseable {
 
     /** Another program's, or a file's. */
     final class Piped implements ChatInput {
-        private final BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         private final boolean signs;
+        private @Nullable BufferedReader in;
 
         Piped(boolean signs) {
             this.signs = signs;
@@ -94,7 +94,14 @@ interface ChatInput extends AutoCloseable {
                 System.err.print(sign);
                 System.err.flush();
             }
-            return in.readLine();
+            try {
+                if (in == null) {
+                    in = TextFile.reader(System.in);
+                }
+                return in.readLine();
+            } catch (CharacterCodingException otherText) {
+                throw new IOException("standard input is no text in UTF-8 or UTF-16. Save it as UTF-8.", otherText);
+            }
         }
 
         @Override

@@ -1,10 +1,10 @@
 package shoal.verticles.cli;
 
-import java.time.LocalDateTime;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.base.MalformedException;
@@ -42,26 +42,10 @@ final class ChatPrompt {
 
     /** The prompt's text, for the model to answer. */
     String text(List<Map<String, Object>> messages) {
-        return template.render(messages, null, true, Map.of(), LocalDateTime.now(java.time.ZoneId.systemDefault()));
+        return template.prompt(messages, null, Map.of());
     }
 
-    /** The prompt's tokens. Templates write the token that begins a text themselves, so that it is not put before them once more. */
-    int[] tokens(Tokenizer tokenizer, List<Map<String, Object>> messages) {
-        String text = text(messages);
-        int[] plain = tokenizer.encode(text, false, true);
-        boolean begun = plain.length > 0 && plain[0] == tokenizer.beginOfText();
-        if (begun) {
-            return plain;
-        }
-        int[] whole = tokenizer.encode(text, true, true);
-        // what the model's rule puts at the beginning, but not what it would put at the end: the answer goes there
-        boolean begins = whole.length > 0 && whole[0] == tokenizer.beginOfText();
-        if (!begins) {
-            return plain;
-        }
-        int[] result = new int[plain.length + 1];
-        result[0] = whole[0];
-        System.arraycopy(plain, 0, result, 1, plain.length);
-        return result;
+    ChatEncoder encoder(Tokenizer tokenizer) {
+        return new ChatEncoder(template, tokenizer);
     }
 }

@@ -144,7 +144,9 @@ final class GenerateCommand implements Callable<Integer> {
     /** Takes the prompt's tokens, which say how much memory is needed. */
     private long positions(Gguf header, Tokenizer tokenizer) {
         ids = chat
-                ? ChatPrompt.of(header, null).tokens(tokenizer, List.of(ChatPrompt.message("user", prompt)))
+                ? ChatPrompt.of(header, null)
+                        .encoder(tokenizer)
+                        .encode(List.of(ChatPrompt.message("user", prompt)), null, Map.of())
                 : tokenizer.encode(prompt, true, true);
         return (long) ids.length + tokens;
     }

@@ -37,7 +37,7 @@ final class PerplexityCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private String modelName;
 
-    @Option(names = "--text", required = true, paramLabel = "FILE", description = "The text, in UTF-8.")
+    @Option(names = "--text", required = true, paramLabel = "FILE", description = "The text, in UTF-8 or UTF-16.")
     @SuppressWarnings("NullAway.Init")
     private Path text;
 
@@ -77,7 +77,7 @@ final class PerplexityCommand implements Callable<Integer> {
         if (chunks != null && chunks < 1) {
             throw new ProfileException("--chunks is " + chunks + ", allowed 1 and more.");
         }
-        String words = TextFile.read(text);
+        String words = TextFile.read(text).replace("\r\n", "\n");
         var settings = new KernelSettings(
                 kernels == null || kernels.equals("auto") ? null : kernels,
                 threads == 0 ? KernelSettings.defaults().threads() : threads);

@@ -23,6 +23,7 @@ import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SamplingValues.Setting;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.JsonFault;
+import shoal.verticles.config.JsonText;
 import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
@@ -200,7 +201,9 @@ final class SamplingOptions {
             if (jsonSchema != null) {
                 return ofSchema(jsonSchema);
             }
-            String gbnf = grammarFile == null ? Objects.requireNonNull(grammar) : TextFile.read(grammarFile);
+            String gbnf = grammarFile == null
+                    ? Objects.requireNonNull(grammar)
+                    : TextFile.read(grammarFile).replace("\r\n", "\n");
             if (gbnf.isBlank()) {
                 throw new MalformedException("the grammar is empty; leave the option out for any text");
             }
@@ -209,11 +212,15 @@ final class SamplingOptions {
 
         private static String ofSchema(String schema) throws IOException {
             String text = schema.startsWith("@") ? TextFile.read(Home.path(schema.substring(1))) : schema;
+            Object parsed;
             try {
-                return JsonSchemaGrammar.gbnf(JsonMapper.shared().readValue(text, Object.class));
+                parsed = JsonMapper.shared().treeToValue(JsonText.parse(text), Object.class);
             } catch (JacksonException noJson) {
                 throw new MalformedException("the JSON schema " + JsonFault.of(noJson));
+            } catch (MalformedException repeatedKey) {
+                throw new MalformedException("in the JSON schema, " + repeatedKey.getMessage(), repeatedKey);
             }
+            return JsonSchemaGrammar.gbnf(parsed);
         }
     }
 

@@ -1,6 +1,11 @@
 package shoal.verticles.config;
 
+import java.io.BufferedInputStream;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.Reader;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
@@ -36,6 +41,26 @@ public final class TextFile {
     public static String decode(byte[] bytes) throws CharacterCodingException {
         String text = charset(bytes).newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
         return !text.isEmpty() && text.charAt(0) == BYTE_ORDER_MARK ? text.substring(1) : text;
+    }
+
+    /** Decodes a stream as {@link #read} does. It waits for no more than the first line, so a program can talk through a pipe. */
+    public static BufferedReader reader(InputStream stream) throws IOException {
+        var in = new BufferedInputStream(stream);
+        in.mark(4);
+        int first = in.read();
+        boolean mayBeUtf16 = first == 0 || first >= 0xFE || first > '\r' && in.read() == 0;
+        in.reset();
+        Charset charset = mayBeUtf16 ? charset(in.readNBytes(4)) : StandardCharsets.UTF_8;
+        in.reset();
+        if (first < 0) { // A terminal reports its end only once.
+            return new BufferedReader(Reader.nullReader());
+        }
+        var reader = new BufferedReader(new InputStreamReader(in, charset.newDecoder()));
+        reader.mark(1);
+        if (reader.read() != BYTE_ORDER_MARK) {
+            reader.reset();
+        }
+        return reader;
     }
 
     private static Charset charset(byte[] bytes) {

@@ -1,9 +1,8 @@
 package shoal.verticles.coordinator;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.RecommendedSampling;
@@ -12,6 +11,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
+import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
@@ -30,11 +30,12 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.verticles.bus.Local;
 
 /**
  * What a model's vocabulary file tells, or the header of one that is not split.
  *
- * @param template null if the model has none that can be read
+ * @param chat null if the model has no chat template that can be read
  * @param kind of its weights, as {@link LayerWeights#kind}
  * @param metadataBytes what each shard has beside its tensors
  * @param whole where the shards are cut from; null if they are files
@@ -43,7 +44,7 @@ record Model(
         ModelManifest manifest,
         ModelConfig config,
         Tokenizer tokenizer,
-        @Nullable ChatTemplate template,
+        @Nullable ChatEncoder chat,
         SamplingValues recommended,
         String kind,
         long metadataBytes,
@@ -61,11 +62,12 @@ record Model(
     /** @throws CommandException if it is no vocabulary file */
     static Model read(Path file) throws IOException {
         try (ModelFile vocabulary = ModelFile.open(file)) {
+            Tokenizer tokenizer = Tokenizers.of(vocabulary.header());
             return new Model(
                     VocabularyFile.manifest(vocabulary.header()),
                     Architectures.config(vocabulary.header()),
-                    Tokenizers.of(vocabulary.header()),
-                    template(vocabulary),
+                    tokenizer,
+                    chat(vocabulary.header(), tokenizer),
                     RecommendedSampling.of(vocabulary.header()),
                     LayerWeights.kind(vocabulary.header()),
                     vocabulary.sizeBytes(),
@@ -89,11 +91,12 @@ record Model(
             SplitPlan plan =
                     SplitPlanner.plan(header, piecesRoot, name, whole.sizeBytes(), Math.min(stages, config.layers()));
             var origin = new Whole(header, name, piecesRoot, infoHash, whole.sizeBytes());
+            Tokenizer tokenizer = Tokenizers.of(header);
             return new Model(
                     origin.manifest(plan),
                     config,
-                    Tokenizers.of(header),
-                    template(whole),
+                    tokenizer,
+                    chat(header, tokenizer),
                     RecommendedSampling.of(header),
                     LayerWeights.kind(header),
                     0,
@@ -103,9 +106,9 @@ record Model(
         }
     }
 
-    private static @Nullable ChatTemplate template(ModelFile vocabulary) {
+    private static @Nullable ChatEncoder chat(Gguf header, Tokenizer tokenizer) {
         try {
-            return ChatTemplate.of(vocabulary.header());
+            return new ChatEncoder(ChatTemplate.of(header), tokenizer);
         } catch (MalformedException | TemplateException none) {
             return null;
         }
@@ -118,7 +121,7 @@ record Model(
             throw new IllegalStateException("shards of " + name() + " are files, which can't be cut anew");
         }
         SplitPlan plan = SplitPlanner.plan(file.header(), file.piecesRoot(), file.name(), file.size(), ranges);
-        return new Model(file.manifest(plan), config, tokenizer, template, recommended, kind, metadataBytes, file);
+        return new Model(file.manifest(plan), config, tokenizer, chat, recommended, kind, metadataBytes, file);
     }
 
     /** Of the file that has the shard, in bytes. */
@@ -159,12 +162,6 @@ record Model(
         return own == 0 ? config.contextLength() : Math.min(own, config.contextLength());
     }
 
-    /** Whether a rendered prompt has the model's first token in it already. */
-    boolean beginsItself(String prompt) {
-        int begin = tokenizer.beginOfText();
-        return begin >= 0 && prompt.startsWith(new String(tokenizer.bytes(begin, true), StandardCharsets.UTF_8));
-    }
-
     /** @throws CommandException if there is a grammar that cannot be read, or a logit bias for no token */
     private void check(Sampling sampling) {
         try {
@@ -184,11 +181,26 @@ record Model(
      * @throws CommandException if it has no tokens, or more than the context length leaves room for, or the sampling does not fit the model
      */
     List<Integer> tokens(String prompt, boolean begin, int maxTokens, Sampling sampling, int context) {
-        check(sampling);
-        var tokens = new ArrayList<Integer>();
-        for (int token : tokenizer.encode(prompt, begin, true)) {
-            tokens.add(token);
+        return checked(tokenizer.encode(prompt, begin, true), maxTokens, sampling, context);
+    }
+
+    /** The same for a conversation. @throws CommandException also if the model has no template, or the template refuses it */
+    List<Integer> tokens(Local.Prompt.Chat prompt, int maxTokens, Sampling sampling, int context) {
+        if (chat == null) {
+            throw new CommandException("the model " + name()
+                    + " has no chat template that can be read; ask for a completion of a text instead");
         }
+        try {
+            return checked(
+                    chat.encode(prompt.messages(), prompt.tools(), prompt.variables()), maxTokens, sampling, context);
+        } catch (TemplateException | MalformedException failure) {
+            throw new CommandException("the model's chat template: " + failure.getMessage());
+        }
+    }
+
+    private List<Integer> checked(int[] ids, int maxTokens, Sampling sampling, int context) {
+        check(sampling);
+        List<Integer> tokens = Arrays.stream(ids).boxed().toList();
         if (tokens.isEmpty()) {
             throw new CommandException("the prompt has no tokens; give some text");
         }

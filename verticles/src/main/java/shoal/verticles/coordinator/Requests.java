@@ -9,11 +9,9 @@ import java.util.Map;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
-import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
@@ -287,19 +285,7 @@ final class Requests {
         int room = Math.max(1, request.maxTokens());
         return switch (request.prompt()) {
             case Local.Prompt.Text(String text) -> model.tokens(text, true, room, request.sampling(), context);
-            case Local.Prompt.Chat chat -> {
-                ChatTemplate template = model.template();
-                if (template == null) {
-                    throw new CommandException("the model " + model.name()
-                            + " has no chat template that can be read; ask for a completion of a text instead");
-                }
-                try {
-                    String prompt = template.prompt(chat.messages(), chat.tools(), chat.variables());
-                    yield model.tokens(prompt, !model.beginsItself(prompt), room, request.sampling(), context);
-                } catch (TemplateException failure) {
-                    throw new CommandException("the model's chat template: " + failure.getMessage());
-                }
-            }
+            case Local.Prompt.Chat chat -> model.tokens(chat, room, request.sampling(), context);
         };
     }
 

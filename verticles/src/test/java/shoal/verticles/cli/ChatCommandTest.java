@@ -9,16 +9,25 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
+import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufReader;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -56,13 +65,17 @@ class ChatCommandTest {
     }
 
     private void run(String input, String... args) {
+        run(input.getBytes(StandardCharsets.UTF_8), args);
+    }
+
+    private void run(byte[] input, String... args) {
         PrintStream realOut = System.out;
         PrintStream realErr = System.err;
         InputStream realIn = System.in;
         var outBytes = new ByteArrayOutputStream();
         var errBytes = new ByteArrayOutputStream();
         try {
-            System.setIn(new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8)));
+            System.setIn(new ByteArrayInputStream(input));
             System.setOut(new PrintStream(outBytes, true, StandardCharsets.UTF_8));
             System.setErr(new PrintStream(errBytes, true, StandardCharsets.UTF_8));
             List<String> all = new ArrayList<>();
@@ -77,6 +90,79 @@ class ChatCommandTest {
         }
         out = outBytes.toString(StandardCharsets.UTF_8);
         err = errBytes.toString(StandardCharsets.UTF_8);
+    }
+
+    @Test
+    void readsAChatThatWasSavedOnWindows() {
+        String script = "/system Grüße\\\r\nto you\r\n/history\r\n";
+        for (byte[] saved : List.of(
+                ("\uFEFF" + script).getBytes(StandardCharsets.UTF_8),
+                ("\uFEFF" + script).getBytes(StandardCharsets.UTF_16LE),
+                script.getBytes(StandardCharsets.UTF_16BE))) {
+            run(saved, "chat --model G/model.gguf --json --tokens 1".split(" "));
+            assertEquals("system: Grüße\nto you\n", err);
+        }
+        run(script.getBytes(StandardCharsets.ISO_8859_1), "chat --model G/model.gguf --json --tokens 1".split(" "));
+        assertEquals(1, exit);
+        assertTrue(err.contains("standard input is no text in UTF-8"), err);
+    }
+
+    @Test
+    void theFilesSamplingHoldsUnlessAnOptionSaysOtherwise() throws IOException {
+        byte[] model = Files.readAllBytes(given.resolve("model.gguf"));
+        Gguf header = GgufReader.read(MemorySegment.ofArray(model));
+        var keys = new LinkedHashMap<>(header.metadata());
+        keys.put("general.sampling.temp", new MetadataValue.Float32(9));
+        keys.put("general.sampling.top_k", new MetadataValue.Int32(50));
+        keys.put("general.sampling.mirostat", new MetadataValue.Int32(1)); // not supported, so left out
+        Path file = Files.write(
+                given.resolve("hot.gguf"),
+                GgufWriter.write(keys, header.tensors()).header());
+        Files.write(
+                file, Arrays.copyOfRange(model, (int) header.dataOffset(), model.length), StandardOpenOption.APPEND);
+        for (String command : List.of("generate --prompt Once", "chat")) {
+            UnaryOperator<String> reply = options -> {
+                run("Hi\n", (command + " --tokens 4 --model G/" + options).split(" "));
+                assertEquals(0, exit, err);
+                return out;
+            };
+            assertEquals(reply.apply("model.gguf --temperature 9 --top-k 50"), reply.apply("hot.gguf"));
+            assertEquals(reply.apply("model.gguf"), reply.apply("hot.gguf --temperature 0"));
+        }
+    }
+
+    @Test
+    void tagsInAMessageStayText() {
+        run("", "generate --model G/model.gguf --chat --prompt <s>old</s> --tokens 1 --json".split(" "));
+        assertEquals(
+                List.of(1),
+                JSON.readTree(out)
+                        .get("prompt_tokens")
+                        .valueStream()
+                        .map(JsonNode::asInt)
+                        .filter(id -> id <= 2)
+                        .toList());
+    }
+
+    @Test
+    void applyTemplateAdaptsMessagesAndNamesStrayKeys() throws IOException {
+        String command = "apply-template --template G/chat.jinja --input G/keys.json";
+        Files.writeString(
+                given.resolve("keys.json"),
+                "{\"messages\":[{\"role\":\"developer\",\"content\":null,\"contnet\":1}],\r\n\"tool\":[]}",
+                StandardCharsets.UTF_16);
+        run("", command.split(" "));
+        assertEquals("system: \n", out);
+        assertTrue(err.contains("does not know: contnet, tool."), err);
+        run("", (command + " --raw").split(" "));
+        assertEquals("developer: None\n", out);
+
+        Files.writeString(given.resolve("keys.json"), "{\"messages\":[],\"messages\":[]}");
+        for (String reader : List.of(command, "generate --model G/model.gguf --prompt x --json-schema=@G/keys.json")) {
+            run("", reader.split(" "));
+            assertEquals(1, exit);
+            assertTrue(err.contains("messages stands twice"), err);
+        }
     }
 
     @Test

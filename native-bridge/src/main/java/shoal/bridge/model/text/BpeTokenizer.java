@@ -3,9 +3,11 @@ package shoal.bridge.model.text;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 import shoal.codec.base.MalformedException;
@@ -15,7 +17,7 @@ import shoal.codec.base.MalformedException;
  * character, and neighbours are joined in the order of the merges, leftmost first among equals. Any text comes back from its tokens
  * byte for byte where the vocabulary has all 256 bytes.
  */
-final class BpeTokenizer implements Tokenizer {
+final class BpeTokenizer implements FragmentTokenizer {
     /** The character that stands for each byte: itself where it prints, else one from U+0100 on (GPT-2's encoder.py). */
     private static final char[] CHARACTER_OF_BYTE = new char[256];
 
@@ -66,31 +68,28 @@ final class BpeTokenizer implements Tokenizer {
     }
 
     @Override
-    public int[] encode(String text, boolean addSpecial, boolean parseSpecial) {
-        Ids ids = new Ids();
-        if (addSpecial && vocabulary.addsBegin()) {
-            ids.add(vocabulary.beginOfText());
-        }
-        for (Fragment fragment : vocabulary.split(text, parseSpecial)) {
+    public Vocabulary vocabulary() {
+        return vocabulary;
+    }
+
+    @Override
+    public void encode(List<Fragment> fragments, IntPredicate reserved, Ids ids) {
+        for (Fragment fragment : fragments) {
             switch (fragment) {
                 case Fragment.Token(int id) -> ids.add(id);
                 case Fragment.Text(String stretch) -> {
                     for (String word : words.split(stretch)) {
-                        encodeWord(word.getBytes(StandardCharsets.UTF_8), ids);
+                        encodeWord(word.getBytes(StandardCharsets.UTF_8), reserved, ids);
                     }
                 }
             }
         }
-        if (addSpecial && vocabulary.addsEnd()) {
-            ids.add(vocabulary.endOfText());
-        }
-        return ids.toArray();
     }
 
-    private void encodeWord(byte[] word, Ids ids) {
+    private void encodeWord(byte[] word, IntPredicate reserved, Ids ids) {
         if (words.wholeWords()) {
             Integer whole = vocabulary.id(characters(word));
-            if (whole != null) {
+            if (whole != null && !reserved.test(whole)) {
                 ids.add(whole);
                 return;
             }
@@ -131,9 +130,9 @@ final class BpeTokenizer implements Tokenizer {
             offer(pairs, pieces, left, next[left]);
         }
         for (int i = count == 0 ? -1 : 0; i >= 0; i = next[i]) {
-            if (pieces[i] < vocabulary.size()) {
+            if (pieces[i] < vocabulary.size() && !reserved.test(pieces[i])) {
                 ids.add(pieces[i]);
-            } else { // a piece of merges alone: its bytes; one that is no token is lost (as in llama.cpp)
+            } else { // reserved, or of merges alone: its bytes; one that is no token is lost (as in llama.cpp)
                 int end = next[i] < 0 ? count : next[i];
                 for (int j = i; j < end; j++) {
                     int one = pieceOfByte[bytes[j] & 0xff];

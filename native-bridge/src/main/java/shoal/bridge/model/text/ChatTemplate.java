@@ -2,9 +2,12 @@ package shoal.bridge.model.text;
 
 import java.time.LocalDateTime;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.Template;
 import shoal.bridge.model.text.jinja.TemplateException;
@@ -19,11 +22,21 @@ public final class ChatTemplate {
     private static final List<String> SPECIAL = List.of("bos", "eos", "unknown", "seperator", "padding", "cls", "mask");
     private static final Map<String, String> NAMES = Map.of("unknown", "unk", "seperator", "sep", "padding", "pad");
 
+    private static final String KEY = "tokenizer.chat_template";
+    private static final String TOOL_USE_KEY = KEY + ".tool_use";
+
+    private final String source;
     private final Template template;
+
+    /** Parsed only for a request with tools, so that a fault in it does not prevent plain chat. */
+    private final @Nullable String toolUseSource;
+
     private final Map<String, String> specialTokens;
 
-    private ChatTemplate(Template template, Map<String, String> specialTokens) {
-        this.template = template;
+    private ChatTemplate(String source, @Nullable String toolUseSource, Map<String, String> specialTokens) {
+        this.source = source;
+        this.template = Template.parse(source);
+        this.toolUseSource = toolUseSource;
         this.specialTokens = specialTokens;
     }
 
@@ -34,15 +47,19 @@ public final class ChatTemplate {
      */
     public static ChatTemplate of(Gguf header) {
         header.requireModel();
-        String source = header.text("tokenizer.chat_template");
+        String source = header.text(KEY);
         if (source == null) {
             throw new MalformedException("the model has no chat template (tokenizer.chat_template)");
         }
-        return of(header, source);
+        return new ChatTemplate(source, header.text(TOOL_USE_KEY), specialTokens(header));
     }
 
     /** Another template for a model, whose special tokens it knows. @throws TemplateException if it cannot be read */
     public static ChatTemplate of(Gguf header, String source) {
+        return new ChatTemplate(source, null, specialTokens(header));
+    }
+
+    private static Map<String, String> specialTokens(Gguf header) {
         String[] listed = header.texts("tokenizer.ggml.tokens");
         String[] tokens = listed == null ? new String[0] : listed;
         Map<String, String> special = new HashMap<>();
@@ -52,12 +69,12 @@ public final class ChatTemplate {
                 special.put(NAMES.getOrDefault(name, name) + "_token", tokens[id]);
             }
         }
-        return new ChatTemplate(Template.parse(source), special);
+        return special;
     }
 
     /** A template by itself, which knows no special tokens but those given when it is rendered. @throws TemplateException if it cannot be read */
     public static ChatTemplate of(String source) {
-        return new ChatTemplate(Template.parse(source), Map.of());
+        return new ChatTemplate(source, null, Map.of());
     }
 
     /** What of a reply goes into the conversation: all but the thoughts that its {@link Channels} tell, which gpt-oss' template refuses there. */
@@ -67,30 +84,40 @@ public final class ChatTemplate {
     }
 
     /**
-     * The prompt of a conversation as programs send it, for the model to answer. OpenAI's API has no content beside calls of tools; a
-     * template that fails over this gets an empty text instead.
+     * The prompt of a conversation as programs send it, for the model to answer. {@link ChatEncoder} gives its tokens.
      *
      * @throws TemplateException as {@link #render} does
      */
     public String prompt(List<?> messages, @Nullable List<?> tools, Map<String, ? extends @Nullable Object> extra) {
-        try {
-            return render(messages, tools, true, extra);
-        } catch (TemplateException failure) {
-            List<?> filled = messages.stream().map(ChatTemplate::withContent).toList();
-            if (filled.equals(messages)) {
-                throw failure;
-            }
-            return render(filled, tools, true, extra);
-        }
+        return render(adapt(messages, tools, extra), tools, true, extra);
     }
 
-    private static Object withContent(Object message) {
-        if (!(message instanceof Map<?, ?> map) || map.get("content") != null) {
-            return message;
-        }
-        Map<Object, @Nullable Object> filled = new LinkedHashMap<>(map);
-        filled.put("content", "");
-        return filled;
+    /** Rewrites messages as programs send them into the form that this template reads, with these tools and variables. */
+    public List<?> adapt(List<?> messages, @Nullable List<?> tools, Map<String, ? extends @Nullable Object> extra) {
+        ChatTemplate chosen = forTools(tools);
+        List<?> probeTools = tools == null || tools.isEmpty() ? tools : TemplateProbe.TOOLS;
+        LocalDateTime anyTime = LocalDateTime.of(2025, 1, 1, 0, 0);
+        return new MessageAdapter(new TemplateProbe(probe -> chosen.render(probe, probeTools, true, extra, anyTime)))
+                .adapt(messages);
+    }
+
+    /** The model's template for tool use if there are tools and it has one, else this one. */
+    ChatTemplate forTools(@Nullable List<?> tools) {
+        return toolUseSource == null || tools == null || tools.isEmpty()
+                ? this
+                : new ChatTemplate(toolUseSource, null, specialTokens);
+    }
+
+    /** All words in the template's source. A variable whose name is not among them has no effect. */
+    public Set<String> words() {
+        return find(Pattern.compile("\\w+"));
+    }
+
+    Set<String> find(Pattern pattern) {
+        return pattern.matcher(toolUseSource == null ? source : source + "\n" + toolUseSource)
+                .results()
+                .map(MatchResult::group)
+                .collect(Collectors.toUnmodifiableSet());
     }
 
     /** At this time; the other method's words hold. */
@@ -121,6 +148,6 @@ public final class ChatTemplate {
         variables.put("tools", tools);
         variables.put("add_generation_prompt", addGenerationPrompt);
         variables.putAll(extra);
-        return template.render(variables, now);
+        return forTools(tools).template.render(variables, now);
     }
 }

@@ -2,8 +2,10 @@ package shoal.bridge.model.text;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 
@@ -12,7 +14,7 @@ import shoal.bridge.model.text.Vocabulary.Fragment;
  * joined text is a token, those of the highest score are joined first, leftmost among equals; what is no token in the end is
  * spelled in byte tokens. Where a file lists the merges of its tokenizer.json, their ranks decide in place of the scores.
  */
-final class SentencePieceTokenizer implements Tokenizer {
+final class SentencePieceTokenizer implements FragmentTokenizer {
     private static final char SPACE = '▁';
 
     private final Vocabulary vocabulary;
@@ -35,13 +37,14 @@ final class SentencePieceTokenizer implements Tokenizer {
     }
 
     @Override
-    public int[] encode(String text, boolean addSpecial, boolean parseSpecial) {
-        Ids ids = new Ids();
-        if (addSpecial && vocabulary.addsBegin()) {
-            ids.add(vocabulary.beginOfText());
-        }
+    public Vocabulary vocabulary() {
+        return vocabulary;
+    }
+
+    @Override
+    public void encode(List<Fragment> fragments, IntPredicate reserved, Ids ids) {
         boolean afterSpecial = true;
-        for (Fragment fragment : vocabulary.split(text, parseSpecial)) {
+        for (Fragment fragment : fragments) {
             switch (fragment) {
                 case Fragment.Token(int id) -> {
                     ids.add(id);
@@ -49,15 +52,11 @@ final class SentencePieceTokenizer implements Tokenizer {
                 }
                 case Fragment.Text(String stretch) -> {
                     String prefix = vocabulary.addsSpacePrefix() && afterSpecial ? " " : "";
-                    encodeStretch((prefix + stretch).replace(' ', SPACE), ids);
+                    encodeStretch((prefix + stretch).replace(' ', SPACE), reserved, ids);
                     afterSpecial = false;
                 }
             }
         }
-        if (addSpecial && vocabulary.addsEnd()) {
-            ids.add(vocabulary.endOfText());
-        }
-        return ids.toArray();
     }
 
     /** Two neighbours that would make a token; stale once either has changed. */
@@ -69,7 +68,7 @@ final class SentencePieceTokenizer implements Tokenizer {
         }
     }
 
-    private void encodeStretch(String text, Ids ids) {
+    private void encodeStretch(String text, IntPredicate reserved, Ids ids) {
         int count = text.codePointCount(0, text.length());
         int[] start = new int[count];
         int[] end = new int[count]; // end == start: joined to its left neighbour
@@ -84,7 +83,7 @@ final class SentencePieceTokenizer implements Tokenizer {
         }
         PriorityQueue<Pair> pairs = new PriorityQueue<>();
         for (int i = 1; i < count; i++) {
-            offer(pairs, text, start, end, i - 1, i);
+            offer(pairs, reserved, text, start, end, i - 1, i);
         }
         for (Pair pair = pairs.poll(); pair != null; pair = pairs.poll()) {
             int left = pair.left;
@@ -98,8 +97,8 @@ final class SentencePieceTokenizer implements Tokenizer {
             if (next[right] >= 0) {
                 previous[next[right]] = left;
             }
-            offer(pairs, text, start, end, previous[left], left);
-            offer(pairs, text, start, end, left, next[left]);
+            offer(pairs, reserved, text, start, end, previous[left], left);
+            offer(pairs, reserved, text, start, end, left, next[left]);
         }
         for (int i = count == 0 ? -1 : 0; i >= 0; i = next[i]) {
             String piece = text.substring(start[i], end[i]);
@@ -114,12 +113,19 @@ final class SentencePieceTokenizer implements Tokenizer {
         }
     }
 
-    private void offer(PriorityQueue<Pair> pairs, String text, int[] start, int[] end, int left, int right) {
+    private void offer(
+            PriorityQueue<Pair> pairs,
+            IntPredicate reserved,
+            String text,
+            int[] start,
+            int[] end,
+            int left,
+            int right) {
         if (left < 0 || right < 0) {
             return;
         }
         Integer id = vocabulary.id(text.substring(start[left], end[right]));
-        if (id == null) {
+        if (id == null || reserved.test(id)) {
             return;
         }
         float score = vocabulary.score(id);

@@ -278,6 +278,14 @@ final class Vocabulary {
         return kinds[id];
     }
 
+    /** Whether the token structures a conversation, whatever type it has for printing. */
+    boolean isControl(int id) {
+        return kinds[id] == Kind.CONTROL
+                || kinds[id] == Kind.UNKNOWN
+                || kinds[id] == Kind.USER_DEFINED
+                        && (CHANNEL_TEXTS.contains(texts[id]) || endOfGeneration.contains(id));
+    }
+
     @Nullable Integer id(String text) {
         return ids.get(text);
     }
