@@ -88,7 +88,7 @@ public final class GgufReader {
             RawPart part = RawPart.of(fileName);
             String cause = part == null || ForeignFile.of(file) != null
                     ? malformed.getMessage()
-                    : "this is one part of a file that was cut by bytes. Join all parts first: " + part.joinCommand();
+                    : "this is one part of a file that was cut by bytes. Run " + part.joinCommand() + " to join them.";
             throw new MalformedException(fileName + ": " + cause, malformed);
         }
     }

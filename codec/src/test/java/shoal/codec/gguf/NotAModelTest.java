@@ -42,7 +42,7 @@ class NotAModelTest {
             """)
     void firstAndLaterRawPartsAreToBeJoined(String name, String command) {
         String expected =
-                name + ": this is one part of a file that was cut by bytes. Join all parts first: cat " + command;
+                name + ": this is one part of a file that was cut by bytes. Run cat " + command + " to join them.";
         assertEquals(expected, refusal(name, Arrays.copyOf(MODEL, 100)));
         assertEquals(expected, refusal(name, Arrays.copyOfRange(MODEL, 100, MODEL.length)));
         assertEquals(

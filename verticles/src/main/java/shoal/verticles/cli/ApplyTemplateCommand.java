@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
@@ -39,6 +40,8 @@ final class ApplyTemplateCommand implements Callable<Integer> {
     /** Keys that clients and transformers pass to every template, whether it reads them or not. */
     private static final Pattern USUAL_KEY =
             Pattern.compile("role|content|name|tool_calls|tool_call_id|reasoning_content|documents|\\w+_token");
+
+    private static final Set<String> USUAL_ROLES = Set.of("system", "developer", "user", "assistant", "tool");
 
     @ArgGroup(multiplicity = "1")
     @SuppressWarnings("NullAway.Init")
@@ -92,7 +95,7 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         String prompt;
         try {
             ChatTemplate template = template(source);
-            warnOfUnknownKeys(template, variables, list);
+            warnOfUnknownNames(template, variables, list);
             List<?> adapted = raw ? list : template.adapt(list, (List<?>) tools, variables);
             prompt = template.render(adapted, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
         } catch (TemplateException failure) {
@@ -109,18 +112,27 @@ final class ApplyTemplateCommand implements Callable<Integer> {
     }
 
     /** A template may read any key, and one input often serves several templates, so an unknown key is no error. */
-    private void warnOfUnknownKeys(ChatTemplate template, Map<String, @Nullable Object> variables, List<?> messages) {
+    private void warnOfUnknownNames(ChatTemplate template, Map<String, @Nullable Object> variables, List<?> messages) {
         var keys = new TreeSet<>(variables.keySet());
+        var roles = new TreeSet<String>();
         for (Object message : messages) {
             if (message instanceof Map<?, ?> fields) {
                 fields.keySet().forEach(key -> keys.add(String.valueOf(key)));
+                roles.add(String.valueOf(fields.get("role")));
             }
         }
-        keys.removeAll(template.words());
-        keys.removeIf(USUAL_KEY.asMatchPredicate());
-        if (!keys.isEmpty()) {
-            System.err.println(Main.printable("shoal: " + input + " has keys that the template does not know: "
-                    + String.join(", ", keys) + ". Check their spelling."));
+        Set<String> words = template.words();
+        keys.removeIf(USUAL_KEY.asMatchPredicate().or(words::contains));
+        warn("keys that the template does not know", keys);
+        // A capitalised word in a template is a label that it prints, not a role that it reads.
+        roles.removeIf(role -> USUAL_ROLES.contains(role) || role.matches("[a-z_]+") && words.contains(role));
+        warn("unusual roles", roles);
+    }
+
+    private void warn(String what, Set<String> names) {
+        if (!names.isEmpty()) {
+            System.err.println(Main.printable("shoal: " + input + " has " + what + ": '" + String.join("', '", names)
+                    + "'. Check their spelling."));
         }
     }
 

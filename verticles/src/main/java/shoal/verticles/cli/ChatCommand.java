@@ -135,7 +135,7 @@ final class ChatCommand implements Callable<Integer> {
                 }
                 return;
             }
-            String word = message.strip().split("\\s+", 2)[0];
+            String word = message.strip().split("(?U)\\s+", 2)[0];
             if (message.isBlank()) {
                 continue;
             }

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -132,6 +133,18 @@ class ChatCommandTest {
     }
 
     @Test
+    void perplexityDoesNotDependOnLineEnds() throws IOException {
+        var results = new HashSet<String>();
+        for (String end : List.of("\n", "\r\n")) {
+            Files.writeString(given.resolve("text.txt"), ("Mina had a cat." + end).repeat(8));
+            run("", "perplexity G/model.gguf --text G/text.txt --context 16 --chunks 1".split(" "));
+            assertEquals(0, exit, err);
+            results.add(out);
+        }
+        assertEquals(1, results.size(), results::toString);
+    }
+
+    @Test
     void tagsInAMessageStayText() {
         run("", "generate --model G/model.gguf --chat --prompt <s>old</s> --tokens 1 --json".split(" "));
         assertEquals(
@@ -153,9 +166,13 @@ class ChatCommandTest {
                 StandardCharsets.UTF_16);
         run("", command.split(" "));
         assertEquals("system: \n", out);
-        assertTrue(err.contains("does not know: contnet, tool."), err);
+        assertTrue(err.contains("does not know: 'contnet', 'tool'."), err);
         run("", (command + " --raw").split(" "));
         assertEquals("developer: None\n", out);
+
+        Files.writeString(given.resolve("keys.json"), "{\"messages\":[{\"role\":\"User\"}]}");
+        run("", command.split(" "));
+        assertTrue(err.contains("unusual roles: 'User'."), err);
 
         Files.writeString(given.resolve("keys.json"), "{\"messages\":[],\"messages\":[]}");
         for (String reader : List.of(command, "generate --model G/model.gguf --prompt x --json-schema=@G/keys.json")) {
