@@ -43,6 +43,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private static final long FIRST_REFRESH_NANOS = 30_000_000_000L;
     private static final long MAX_REFRESH_NANOS = 600_000_000_000L;
     private static final long EXPIRY_CHECK_NANOS = 60_000_000_000L;
+    private static final long RECOVERY_PAUSE_NANOS = 10_000_000_000L;
+    private static final int RECOVERY_ROUNDS = 6;
     private static final int MAX_LIFE_CHECKS = 64;
     private static final int MAX_RUNNING_ANNOUNCEMENTS = 8;
     private static final int MAX_HANDED_OVER = 256;
@@ -95,6 +97,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             endpoints = List.copyOf(endpoints);
         }
     }
+
+    /** The wall clock jumped against the monotonic one: it was set, or the machine slept. */
+    public record ClockJumped(long epochSecondsAtZero) implements Input {}
 
     /** The deadline has come. */
     public record Tick() implements Input {}
@@ -185,7 +190,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private final NodeId self;
-    private final long epochSecondsAtZero;
+
     private final RandomGenerator random;
     private final Function<ProviderRecord, SignedRecord> signer;
     private final RoutingTable table;
@@ -212,6 +217,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private long expiryNanos;
     private long nextRequestId = 1;
     private long lastIssuedSeconds;
+    private long epochSecondsAtZero;
+    private List<Contact> knownAtJump = List.of();
+    private int recoveryRoundsLeft;
+    private long recoveryNanos = Long.MAX_VALUE;
     private long nowNanos;
 
     /**
@@ -281,6 +290,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                 ownEndpoints = endpoints;
                 republisher.allDue(now);
             }
+            case ClockJumped(long secondsAtZero) -> clockJumped(secondsAtZero);
             case Tick() -> {}
         }
         whatIsDue();
@@ -290,6 +300,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     @Override
     public long deadlineNanos() {
         long deadline = Math.min(retryNanos, Math.min(refreshNanos, store.size() > 0 ? expiryNanos : Long.MAX_VALUE));
+        deadline = Math.min(deadline, recoveryNanos);
         if (!pending.isEmpty()) {
             deadline = Math.min(deadline, pending.firstEntry().getValue().deadlineNanos);
         }
@@ -745,6 +756,37 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
     }
 
+    private void askForgottenBootstraps() {
+        for (Endpoint endpoint : bootstrapEndpoints) {
+            boolean known = table.closest(self.hash(), Integer.MAX_VALUE).stream()
+                    .anyMatch(contact -> contact.endpoints().contains(endpoint));
+            if (!known) {
+                askEndpoint(endpoint); // heals a swarm that was cut in two
+            }
+        }
+    }
+
+    private void clockJumped(long secondsAtZero) {
+        epochSecondsAtZero = secondsAtZero;
+        store.expire(nowSeconds());
+        knownAtJump = table.closest(self.hash(), KBucket.K);
+        recoveryRoundsLeft = RECOVERY_ROUNDS;
+        recover();
+    }
+
+    /**
+     * Others have dropped or refused our records, and may have forgotten us. It takes several rounds, because a machine wakes before its
+     * network does, and loses the contacts that it asks until then.
+     */
+    private void recover() {
+        recoveryNanos = --recoveryRoundsLeft > 0 ? nowNanos + RECOVERY_PAUSE_NANOS : Long.MAX_VALUE;
+        knownAtJump.forEach(this::checkLife);
+        if (joining == Joining.JOINED) {
+            askForgottenBootstraps();
+        }
+        republisher.allDue(nowNanos);
+    }
+
     private void refresh() {
         refreshPauseNanos = Math.min(MAX_REFRESH_NANOS, 2 * refreshPauseNanos);
         refreshNanos = nowNanos + refreshPauseNanos;
@@ -755,13 +797,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             tryBootstrap();
             return;
         }
-        for (Endpoint endpoint : bootstrapEndpoints) {
-            boolean known = table.closest(self.hash(), Integer.MAX_VALUE).stream()
-                    .anyMatch(contact -> contact.endpoints().contains(endpoint));
-            if (!known) {
-                askEndpoint(endpoint); // heals a swarm that was cut in two
-            }
-        }
+        askForgottenBootstraps();
         table.staleSince(nowNanos - refreshPauseNanos).forEach(this::checkLife);
         advance(start(self.hash(), new Refresh(false)), new Lookup.Start());
         refreshBuckets();
@@ -775,6 +811,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
         if (retryNanos <= nowNanos) {
             tryBootstrap();
+        }
+        if (recoveryNanos <= nowNanos) {
+            recover();
         }
         if (refreshNanos <= nowNanos) {
             refreshNanos = Long.MAX_VALUE;

@@ -105,10 +105,12 @@ final class RecordStore {
                 .toList();
     }
 
+    /** Also drops records from the future, which are left when the clock is set back and would outrank all new ones. */
     void expire(long nowSeconds) {
         var gone = new ArrayList<Map.Entry<Hash256, NodeId>>();
         byDistance.forEach((distance, records) -> records.forEach((provider, signed) -> {
-            if (endSeconds(signed.record()) <= nowSeconds) {
+            if (endSeconds(signed.record()) <= nowSeconds
+                    || signed.record().issuedAtSeconds() > nowSeconds + MAX_SKEW_SECONDS) {
                 gone.add(Map.entry(distance, provider));
             }
         }));

@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.SimNetwork;
@@ -44,6 +45,8 @@ final class DhtWorld {
         Function<Question, Frame> lie;
         long asked;
         long askedForProviders;
+        private boolean asleep;
+        private long sleptNanos;
 
         Node(Hash256 id, Endpoint endpoint, Function<ProviderRecord, SignedRecord> signer) {
             this.id = new NodeId(id);
@@ -57,7 +60,21 @@ final class DhtWorld {
                     simulation.random("node", count),
                     signer == null ? DhtWorld::pretend : signer,
                     authentic);
-            machine = simulation.drive(dht, new Dht.Tick(), this::carryOut);
+            machine = simulation.drive(
+                    new Machine<Dht.Input, Dht.Effect>() {
+                        @Override
+                        public List<Dht.Effect> handle(Dht.Input input, long nowNanos) {
+                            return asleep ? List.of() : dht.handle(input, nowNanos - sleptNanos);
+                        }
+
+                        @Override
+                        public long deadlineNanos() {
+                            long deadline = dht.deadlineNanos();
+                            return asleep || deadline == Long.MAX_VALUE ? Long.MAX_VALUE : deadline + sleptNanos;
+                        }
+                    },
+                    new Dht.Tick(),
+                    this::carryOut);
             network.join(endpoint, this::received);
         }
 
@@ -131,6 +148,14 @@ final class DhtWorld {
 
         boolean joined() {
             return joinEvents.contains("joined");
+        }
+
+        /** The world goes on while this node's monotonic clock stands still. */
+        void sleep(Duration duration) {
+            asleep = true;
+            simulation.runFor(duration);
+            asleep = false;
+            sleptNanos += duration.toNanos();
         }
 
         void die() {

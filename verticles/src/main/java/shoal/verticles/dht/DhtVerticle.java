@@ -6,6 +6,7 @@ import io.vertx.core.VerticleBase;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -38,16 +39,20 @@ import shoal.verticles.quic.QuicEndpoint;
 public final class DhtVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(DhtVerticle.class);
     private static final Duration ASK_TIMEOUT = Duration.ofNanos(Dht.REQUEST_TIMEOUT_NANOS);
+    private static final long CLOCK_CHECK_MILLIS = 1000;
+    private static final long MIN_JUMP_MILLIS = 5000;
 
     private final QuicEndpoint endpoint;
     private final CommandBus bus;
     private final List<Endpoint> bootstrap;
     private final String cluster;
     private final Role role;
+    private final InstantSource wallClock;
     private final Map<Long, FrameStream> asked = new HashMap<>();
     private final Map<Long, Query> queries = new HashMap<>();
     private final Map<Hash256, List<Promise<Integer>>> announcing = new HashMap<>();
     private boolean announcedCluster;
+    private long epochMillisAtZero;
     private long nextRequest = 1;
     private long nextQuery = 1;
     private MachineDriver<Dht.Input, Dht.Effect> driver;
@@ -55,8 +60,19 @@ public final class DhtVerticle extends VerticleBase {
 
     private record Query(Promise<Local.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
 
-    @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
     public DhtVerticle(QuicEndpoint endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
+        this(endpoint, bus, bootstrap, cluster, role, InstantSource.system());
+    }
+
+    @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
+    DhtVerticle(
+            QuicEndpoint endpoint,
+            CommandBus bus,
+            List<Endpoint> bootstrap,
+            String cluster,
+            Role role,
+            InstantSource wallClock) {
+        this.wallClock = wallClock;
         this.endpoint = endpoint;
         this.bus = bus;
         this.bootstrap = bootstrap;
@@ -66,15 +82,15 @@ public final class DhtVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        long epochSecondsAtZero = TimeUnit.MILLISECONDS.toSeconds(System.currentTimeMillis())
-                - TimeUnit.NANOSECONDS.toSeconds(MachineDriver.nowNanos());
+        epochMillisAtZero = readEpochMillisAtZero();
         dht = new Dht(
                 endpoint.nodeId(),
                 endpoint.advertised(),
-                epochSecondsAtZero,
+                TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero),
                 new SplittableRandom(new SecureRandom().nextLong()),
                 endpoint.identity()::sign);
         driver = new MachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
+        vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> followWallClock());
         endpoint.onStream(StreamKind.DHT, this::answer);
         bus.answerLocally(Addresses.FIND_PROVIDERS, Local.FindProviders.class, this::findProviders);
         bus.answerLocally(Addresses.ANNOUNCE, Local.Announce.class, this::announce);
@@ -88,6 +104,20 @@ public final class DhtVerticle extends VerticleBase {
     public Future<?> stop() {
         driver.stop();
         return Future.succeededFuture();
+    }
+
+    private long readEpochMillisAtZero() {
+        return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(MachineDriver.nowNanos());
+    }
+
+    /** Records carry wall time, and the monotonic clock stands still while the machine sleeps. */
+    private void followWallClock() {
+        long jump = readEpochMillisAtZero() - epochMillisAtZero;
+        if (Math.abs(jump) >= MIN_JUMP_MILLIS) {
+            LOG.info("the clock jumped by {} s; this machine announces itself again", Math.round(jump / 1000.0));
+            epochMillisAtZero += jump;
+            driver.feed(new Dht.ClockJumped(TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero)));
+        }
     }
 
     private void answer(FrameStream stream) {

@@ -26,6 +26,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -60,6 +61,9 @@ public final class QuicEndpoint {
     /** The application protocol. */
     public static final String PROTOCOL = "shoal/1";
 
+    /** The system property that chooses CUBIC instead of BBR; docs/NETWORK.md compares them. */
+    public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
+
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
     private static final Patience PATIENCE =
             new Patience(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60));
@@ -79,6 +83,7 @@ public final class QuicEndpoint {
     private final Map<StreamKind, Acceptor> acceptors = new EnumMap<>(StreamKind.class);
     private final Map<NodeId, PeerConnection> peers = new HashMap<>();
     private final Set<PeerConnection> connections = new HashSet<>();
+    private final Set<PeerConnection> fromBeforeSleep = new HashSet<>();
     private final Map<Endpoint, Future<PeerConnection>> dialing = new HashMap<>();
     private final List<Consumer<PeerConnection>> peerListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<PeerConnection>> lossListeners = new CopyOnWriteArrayList<>();
@@ -87,8 +92,10 @@ public final class QuicEndpoint {
     private @Nullable QuicServer server;
     private UdpTuning.@Nullable Client client;
     private Endpoint bound;
+    private volatile InstantSource wallClock = InstantSource.system();
     private int taken;
     private long pings = -1;
+    private long awakeAtMillis = System.currentTimeMillis();
 
     /**
      * How long it waits for others.
@@ -153,12 +160,32 @@ public final class QuicEndpoint {
 
     /** Whoever does not acknowledge is gone: the transport gives the connection up when its time is over. */
     private void ping() {
+        noticeSleep();
         long now = System.nanoTime();
         for (PeerConnection peer : List.copyOf(connections)) {
             if (peer.isUsed(now, patience.unused().toNanos())) {
                 peer.say(new Frame.Ping());
             }
         }
+    }
+
+    /**
+     * Peers give our connections up while this machine sleeps, and what we then send on them is lost without an error. So new streams
+     * get new connections. The old ones stay open, because the clock may only have been set forward.
+     */
+    private void noticeSleep() {
+        long now = wallClock.millis();
+        if (now - awakeAtMillis > PATIENCE.idle().toMillis()) {
+            fromBeforeSleep.addAll(peers.values());
+            peers.clear();
+            dialing.values().removeIf(Future::isComplete);
+        }
+        awakeAtMillis = now;
+    }
+
+    /** Replaces the wall clock, for tests. */
+    void useClock(InstantSource clock) {
+        wallClock = clock;
     }
 
     private Future<Void> start() {
@@ -234,7 +261,7 @@ public final class QuicEndpoint {
         transport.setInitialMaxStreamDataBidiRemote(STREAM_WINDOW_BYTES);
         transport.setInitialMaxStreamsBidi(MAX_STREAMS);
         transport.setMaxIdleTimeout(patience.idle());
-        if (payloadBytes != UdpTuning.LOOPBACK_PAYLOAD_BYTES) {
+        if (payloadBytes != UdpTuning.LOOPBACK_PAYLOAD_BYTES && !Boolean.getBoolean(CUBIC_PROPERTY)) {
             transport.setCongestionControlAlgorithm(BBR); // there a lost datagram does not mean a full path
         }
     }
@@ -316,6 +343,7 @@ public final class QuicEndpoint {
     /** A connection to the contact, an open one if there is one; its addresses are tried in order. */
     public Future<PeerConnection> connect(Contact contact) {
         return onLoop(() -> {
+            noticeSleep();
             PeerConnection known = peers.get(contact.id());
             if (known != null && known.isOpen()) {
                 return Future.succeededFuture(known);
@@ -344,6 +372,7 @@ public final class QuicEndpoint {
     }
 
     private Future<PeerConnection> dial(Endpoint target) {
+        noticeSleep();
         Future<PeerConnection> pending = dialing.get(target);
         if (pending != null && !(pending.succeeded() && !pending.result().isOpen())) {
             return pending;
@@ -470,7 +499,7 @@ public final class QuicEndpoint {
     private void lost(PeerConnection peer) {
         peer.markClosed();
         connections.remove(peer);
-        if (peers.remove(peer.id(), peer)) {
+        if (peers.remove(peer.id(), peer) || fromBeforeSleep.remove(peer) && !peers.containsKey(peer.id())) {
             LOG.debug("lost {}", peer);
             lossListeners.forEach(listener -> listener.accept(peer));
         }
@@ -504,6 +533,7 @@ public final class QuicEndpoint {
     public Future<Void> close() {
         return onLoop(() -> {
             vertx.cancelTimer(pings);
+            lossListeners.clear(); // The peers are not gone; we are.
             var closing = new ArrayList<Future<Void>>();
             new ArrayList<>(connections).forEach(peer -> closing.add(closed(peer)));
             return Future.join(closing).transform(_ -> {

@@ -13,11 +13,11 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
 /** What Shoal logs while this is open. */
-final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
+public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
     private final Logger shoal = (Logger) LoggerFactory.getLogger("shoal");
     private final BlockingQueue<String> lines = new LinkedBlockingQueue<>();
 
-    CapturedLog() {
+    public CapturedLog() {
         start();
         shoal.addAppender(this);
     }
@@ -28,12 +28,12 @@ final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoClose
     }
 
     /** Waits for a line that matches the whole pattern, and gives those before it and it. */
-    List<String> awaitLine(String pattern) {
+    public List<String> awaitLine(String pattern) {
         var seen = new ArrayList<String>();
         try {
             while (true) {
-                String line = lines.poll(20, TimeUnit.SECONDS);
-                assertTrue(line != null, "no line " + pattern + " in 20 s, only " + seen);
+                String line = lines.poll(60, TimeUnit.SECONDS);
+                assertTrue(line != null, "no line " + pattern + " in 60 s, only " + seen);
                 seen.add(line);
                 if (line.matches(pattern)) {
                     return seen;
@@ -42,6 +42,11 @@ final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoClose
         } catch (InterruptedException interrupted) {
             throw new IllegalStateException(interrupted);
         }
+    }
+
+    /** The lines that nobody has waited for yet. */
+    public List<String> rest() {
+        return List.copyOf(lines);
     }
 
     @Override
