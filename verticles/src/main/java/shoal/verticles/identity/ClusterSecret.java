@@ -11,7 +11,6 @@ import java.security.KeyFactory;
 import java.security.MessageDigest;
 import java.security.PrivateKey;
 import java.security.PublicKey;
-import java.security.cert.X509Certificate;
 import java.security.spec.ECPrivateKeySpec;
 import java.security.spec.ECPublicKeySpec;
 import java.time.Instant;
@@ -28,7 +27,6 @@ import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 import org.bouncycastle.cert.X509v3CertificateBuilder;
-import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
 import org.bouncycastle.crypto.digests.SHA256Digest;
 import org.bouncycastle.crypto.params.ECDomainParameters;
 import org.bouncycastle.crypto.params.ECPrivateKeyParameters;
@@ -135,8 +133,8 @@ public final class ClusterSecret {
     }
 
     /**
-     * Key and certificate of the event bus as PEM. With two readings the key is the first one's and the signature the second one's:
-     * the JDK trusts a certificate that has a trusted subject and key, and also one that a trusted key signed.
+     * Key and certificate of the event bus as PEM. With two readings it is a chain: the first reading's certificate, and
+     * then its key signed by the second reading's. So a peer may trust either.
      */
     public BusCredentials busCredentials() {
         try {
@@ -160,11 +158,11 @@ public final class ClusterSecret {
                     name,
                     SubjectPublicKeyInfo.getInstance(publicKey.getEncoded()));
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
-            X509Certificate certificate = new JcaX509CertificateConverter()
-                    .getCertificate(builder.build(
-                            new DeterministicSigner(readings().getLast().busKey(curve), curve)));
-            return new BusCredentials(
-                    Identity.Pem.write(new JcaPKCS8Generator(privateKey, null)), Identity.Pem.write(certificate));
+            var chain = new StringBuilder();
+            for (ClusterSecret issuer : readings()) {
+                chain.append(Identity.Pem.write(builder.build(new DeterministicSigner(issuer.busKey(curve), curve))));
+            }
+            return new BusCredentials(Identity.Pem.write(new JcaPKCS8Generator(privateKey, null)), chain.toString());
         } catch (GeneralSecurityException | IOException failure) {
             throw new IllegalStateException("this JDK makes no P-256 key", failure);
         }
