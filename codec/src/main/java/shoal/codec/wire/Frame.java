@@ -852,6 +852,26 @@ public sealed interface Frame {
         }
     }
 
+    /** A client that hears nothing asks why. It is a question of its own, since earlier clients fail on a frame that they don't know. */
+    record AskWaiting() implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.ASK_WAITING;
+        }
+    }
+
+    /** @param reason why no request can go on until a node joins; empty if that is not so */
+    record Waiting(String reason) implements Frame {
+        public Waiting {
+            requireText("reason", reason, MAX_TEXT_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.WAITING;
+        }
+    }
+
     /** Asks which sampling settings the coordinator's model recommends. */
     record AskSampling() implements Frame {
         @Override
@@ -1038,6 +1058,29 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.DOOR_BYTES;
+        }
+    }
+
+    /** Asks the peer to open a TCP connection to an address of the sender. */
+    record DialBack(Endpoint address) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.DIAL_BACK;
+        }
+    }
+
+    /**
+     * @param failure why the connection was not made; empty if it was
+     * @param bus the address of the answering machine's own event bus
+     */
+    record DialedBack(String failure, Endpoint bus) implements Frame {
+        public DialedBack {
+            requireText("failure", failure, MAX_TEXT_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.DIALED_BACK;
         }
     }
 }

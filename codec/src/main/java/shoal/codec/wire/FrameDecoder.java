@@ -306,6 +306,10 @@ public final class FrameDecoder {
             case REST -> new Frame.Rest(readFlag(c, "rest"));
             case RESTED ->
                 new Frame.Rested(Availability.ofNumber(c.readUnsignedByte("availability")), readFlag(c, "relieved"));
+            case ASK_WAITING -> new Frame.AskWaiting();
+            case WAITING -> new Frame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case DIAL_BACK -> new Frame.DialBack(readEndpoint(c));
+            case DIALED_BACK -> new Frame.DialedBack(c.readText("failure", Frame.MAX_TEXT_BYTES), readEndpoint(c));
             case FOLLOW_JOURNAL -> new Frame.FollowJournal(c.readHash("model"));
             case JOURNAL_OPENED -> new Frame.JournalOpened((int) c.readVarint("term", 1, Integer.MAX_VALUE));
             case JOURNAL_PLACED -> new Frame.JournalPlaced(c.readText("order", Frame.MAX_TEXT_BYTES), readStages(c));

@@ -214,6 +214,10 @@ public final class FrameEncoder {
             case Frame.Relieved f -> w.putInt(f.epoch().number());
             case Frame.Rest f -> w.putByte(f.rest() ? 1 : 0);
             case Frame.Rested f -> w.putByte(f.availability().number()).putByte(f.relieved() ? 1 : 0);
+            case Frame.AskWaiting _ -> {}
+            case Frame.Waiting f -> w.putText(f.reason());
+            case Frame.DialBack f -> putEndpoint(w, f.address());
+            case Frame.DialedBack f -> putEndpoint(w.putText(f.failure()), f.bus());
             case Frame.FollowJournal f -> w.putHash(f.model());
             case Frame.JournalOpened f -> w.putVarint(f.term());
             case Frame.JournalPlaced f -> {

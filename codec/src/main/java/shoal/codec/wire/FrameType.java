@@ -57,6 +57,8 @@ public enum FrameType {
     PLAN(0x45, StreamKind.GENERATE, Frame.Plan.MAX_BYTES + 8),
     ASK_SAMPLING(0x46, StreamKind.GENERATE, 0),
     SAMPLING_DEFAULTS(0x47, StreamKind.GENERATE, 512),
+    ASK_WAITING(0x4a, StreamKind.GENERATE, 0),
+    WAITING(0x4b, StreamKind.GENERATE, 2 * 1024),
     BEAT(0x50, StreamKind.WATCH, 8),
     BEAT_BACK(0x51, StreamKind.WATCH, 16),
     RELIEVED(0x52, StreamKind.WATCH, 4),
@@ -74,9 +76,11 @@ public enum FrameType {
     JOURNAL_HEARD(0x66, StreamKind.JOURNAL, 8),
     DOOR_ASK(0x70, StreamKind.DOOR, Frame.DoorAsk.MAX_BODY_BYTES + 16 * 1024),
     DOOR_HEAD(0x71, StreamKind.DOOR, 2 * 1024),
-    DOOR_BYTES(0x72, StreamKind.DOOR, Frame.DoorBytes.MAX_BYTES);
+    DOOR_BYTES(0x72, StreamKind.DOOR, Frame.DoorBytes.MAX_BYTES),
+    DIAL_BACK(0x80, StreamKind.REACH, 512),
+    DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024);
 
-    private static final FrameType[] BY_NUMBER = new FrameType[0x73];
+    private static final FrameType[] BY_NUMBER = new FrameType[0x82];
 
     static {
         for (FrameType type : values()) {
@@ -157,7 +161,11 @@ public enum FrameType {
                             JOURNAL_HEARD,
                             DOOR_ASK,
                             DOOR_HEAD,
-                            DOOR_BYTES -> false;
+                            DOOR_BYTES,
+                            ASK_WAITING,
+                            WAITING,
+                            DIAL_BACK,
+                            DIALED_BACK -> false;
                 };
         boolean keepsAlive = this == PING && stream == StreamKind.CONTROL;
         return kind == stream || pushed || keepsAlive || this == REFUSED;

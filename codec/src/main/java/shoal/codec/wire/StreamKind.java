@@ -21,7 +21,9 @@ public enum StreamKind {
     /** A coordinator that stands by hears which answers are under way at the one that works. */
     JOURNAL(7),
     /** A coordinator hands a program's HTTP request on to another one, whose model is asked for. */
-    DOOR(8);
+    DOOR(8),
+    /** A machine asks another one whether its TCP port can be reached from there. */
+    REACH(9);
 
     private final int number;
 
@@ -40,6 +42,6 @@ public enum StreamKind {
                 return kind;
             }
         }
-        throw new MalformedException("stream kind is " + number + ", allowed 0..8");
+        throw new MalformedException("stream kind is " + number + ", allowed 0..9");
     }
 }
