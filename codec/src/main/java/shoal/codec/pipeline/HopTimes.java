@@ -13,6 +13,7 @@ public final class HopTimes {
 
     private final int[] micros = new int[KEPT];
     private long seen;
+    private long sumMicros;
 
     /**
      * One token is back.
@@ -21,7 +22,14 @@ public final class HopTimes {
      * @param ways from machine to machine
      */
     void add(long betweenMicros, int ways) {
-        micros[(int) (seen++ % KEPT)] = Math.clamp(betweenMicros / ways, 0, Integer.MAX_VALUE);
+        int each = Math.clamp(betweenMicros / ways, 0, Integer.MAX_VALUE);
+        micros[(int) (seen++ % KEPT)] = each;
+        sumMicros += each;
+    }
+
+    /** The sum over all tokens that were {@link #seen}. */
+    public long sumMicros() {
+        return sumMicros;
     }
 
     /** How many tokens were looked at in all. */

@@ -269,20 +269,28 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     // ---------------------------------------------------------------------------------------- generations
 
     private void submit(Request request, long nowNanos) {
-        if (residents.queue.size() >= settings.maxQueued()) {
-            news.add(new Effect.Fail(
-                    request.session(),
-                    ErrorCode.BUSY,
-                    "the queue is full: " + settings.maxQueued()
-                            + " requests wait already. Ask again later, or raise coordinator.queue"));
-            return;
-        }
+
         if (sequences.isEmpty() && state != State.RUNNING) {
             waitFrom(nowNanos);
         }
         var sequence = new Sequence(request);
         sequences.put(request.session(), sequence);
         residents.queue.add(sequence);
+        if (state == State.RUNNING && residents.queue.size() > settings.maxQueued()) {
+            refuseWhatNeverFits();
+            residents.admit(); // A request that can run at once needs no place in the queue.
+        }
+        // While stages are missing, the requests that will run first lie in the queue too.
+        int startsLater = state == State.RUNNING
+                ? 0
+                : settings.maxActive() - residents.active().size();
+        if (!sequence.active && !sequence.over && residents.queue.size() - startsLater > settings.maxQueued()) {
+            fail(
+                    sequence,
+                    ErrorCode.BUSY,
+                    "the queue is full: " + settings.maxQueued()
+                            + " requests may wait beside those that run. Ask again later, or raise coordinator.queue");
+        }
     }
 
     private void finish(Sequence sequence, Frame.StopReason reason) {

@@ -41,4 +41,13 @@ class HopTimesTest {
         hops.add(Long.MAX_VALUE, 1);
         assertEquals(Integer.MAX_VALUE, hops.micros(1));
     }
+
+    @Test
+    void theSumCoversAllTokensAndNotOnlyTheLatest() {
+        var hops = new HopTimes();
+        for (int i = 0; i < 1000; i++) {
+            hops.add(300, 3);
+        }
+        assertEquals(100_000, hops.sumMicros());
+    }
 }

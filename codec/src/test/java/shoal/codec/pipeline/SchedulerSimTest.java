@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Simulation;
@@ -392,5 +393,23 @@ class SchedulerSimTest {
         world.runUntil(() -> world.scheduler.pagesUsed() == 0);
         assertEquals(sent, world.batchSizes.size(), "work after the cancel");
         world.check("cancelled");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, false", "0, true", "3, false", "3, true"})
+    void theQueueCountsOnlyThoseThatCannotRun(int queue, boolean stagesRun) {
+        var world = new ServingWorld(2, 2, new Scheduler.Settings(1, 2, queue, 0, Duration.ofSeconds(60)));
+        world.start();
+        if (stagesRun) {
+            world.runUntil(world.submit(100, world.randomPrompt(8), 6, false, "ann")::isOver);
+        }
+        var answers = new ArrayList<ServingWorld.Answer>();
+        for (int i = 1; i <= 8; i++) {
+            answers.add(world.submit(i, world.randomPrompt(8), 6, false, "ann"));
+        }
+        world.runUntil(world::allOver);
+        for (int i = 0; i < answers.size(); i++) {
+            assertEquals(i >= 2 + queue, answers.get(i).end.startsWith("BUSY"), "request " + i);
+        }
     }
 }

@@ -18,8 +18,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -47,6 +50,9 @@ public final class ApiVerticle extends VerticleBase {
     private static final int MAX_BODY_BYTES = 8 << 20;
     private static final int MAX_DEPTH = 64;
 
+    /** The scheme is case-insensitive (RFC 9110, section 11.1). */
+    private static final Pattern BEARER = Pattern.compile("(?i)bearer ++(.*)");
+
     /** So many requests are read at once. One takes up to a second, if it is made for that: a schema becomes a grammar there. */
     private static final int READERS = 2;
 
@@ -69,6 +75,7 @@ public final class ApiVerticle extends VerticleBase {
     private WorkerExecutor readers;
     private DoorServer inner;
     private int port;
+    private String waitingReason = "";
 
     /** @param key that clients must send as a bearer token, or null if anybody who reaches the port may ask */
     @SuppressWarnings("NullAway.Init") // streams are kept on the verticle's event loop, which is known when it starts
@@ -88,6 +95,7 @@ public final class ApiVerticle extends VerticleBase {
         readers = vertx.createSharedWorkerExecutor("api-reader", READERS);
         inner = new DoorServer(vertx, endpoint, profile, keyText, () -> port);
         bus.answerLocally(Addresses.GENERATION_INHERITED, Local.GenerationInherited.class, this::inherited);
+        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
         Router router = Router.router(vertx);
         router.route().handler(this::guard);
         router.post().handler(BodyHandler.create(false).setBodyLimit(MAX_BODY_BYTES));
@@ -141,9 +149,8 @@ public final class ApiVerticle extends VerticleBase {
                     403, "permission_error", "this door answers to localhost alone, not to " + http.authority());
         }
         if (key != null && !http.path().equals("/health")) {
-            String sent = http.getHeader("Authorization");
-            byte[] token = (sent != null && sent.startsWith("Bearer ") ? sent.substring(7) : "")
-                    .getBytes(StandardCharsets.UTF_8);
+            Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
+            byte[] token = (bearer.matches() ? bearer.group(1) : "").getBytes(StandardCharsets.UTF_8);
             if (!MessageDigest.isEqual(key, token)) {
                 throw ApiException.of(
                         401, "authentication_error", "send the key of api.keyFile: Authorization: Bearer KEY");
@@ -230,6 +237,10 @@ public final class ApiVerticle extends VerticleBase {
         if (request.response().closed()) {
             return; // the client left before its request was read
         }
+        if (!waitingReason.isEmpty() && !wanted.stream()) {
+            request.fail(ApiException.notReady(waitingReason)); // Only a stream can say why it waits.
+            return;
+        }
         String id = (wanted.prompt() instanceof Local.Prompt.Chat ? "chatcmpl-" : "cmpl-") + UUID.randomUUID();
         long created = System.currentTimeMillis() / 1000;
         var run = new Run(bus, streams, metrics, request, wanted, id, created);
@@ -244,8 +255,15 @@ public final class ApiVerticle extends VerticleBase {
                 wanted.logProbabilities(),
                 user(request),
                 wanted.form(created));
-        bus.ask(Addresses.START_GENERATION, start, Local.GenerationAccepted.class)
-                .onSuccess(run::accepted)
+        bus.ask(Addresses.START_GENERATION, start, Local.class)
+                .onSuccess(reply -> {
+                    if (reply instanceof Local.GenerationNews.Broken refusal) {
+                        run.refused(refusal);
+                    } else {
+                        run.accepted((Local.GenerationAccepted) reply);
+                        run.waits(waitingReason);
+                    }
+                })
                 .onFailure(failure -> {
                     run.end();
                     request.fail(failure);

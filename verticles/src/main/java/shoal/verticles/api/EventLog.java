@@ -29,6 +29,11 @@ final class EventLog {
         });
     }
 
+    /** A comment has no number and is not kept; clients' parsers skip it. */
+    void comment(String text) {
+        hearers.keySet().forEach(hearer -> hearer.write(": " + text.replaceAll("\\R", " ") + "\n\n"));
+    }
+
     /** The last event. */
     void end() {
         add(DONE);

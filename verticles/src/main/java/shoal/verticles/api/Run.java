@@ -2,6 +2,8 @@ package shoal.verticles.api;
 
 import io.vertx.core.eventbus.MessageConsumer;
 import io.vertx.ext.web.RoutingContext;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -28,6 +30,8 @@ final class Run {
     private final String id;
     private final long createdSeconds;
     private final MessageConsumer<?> consumer;
+    private final MessageConsumer<?> waiting;
+    private final List<Local.GenerationNews> beforeAcceptance = new ArrayList<>();
     private final EventLog log = new EventLog();
     private @Nullable Answer answer;
     private boolean over;
@@ -49,6 +53,7 @@ final class Run {
         this.id = id;
         this.createdSeconds = createdSeconds;
         consumer = bus.listen(Addresses.generation(id), Local.GenerationNews.class, this::heard);
+        waiting = bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waits(news.reason()));
         metrics.begun();
     }
 
@@ -69,11 +74,34 @@ final class Run {
             }
             send(begun.opening());
         }
+        beforeAcceptance.forEach(this::heard);
+    }
+
+    /** Nothing was sent yet, so a stream too gets the status code. */
+    void refused(Local.GenerationNews.Broken refusal) {
+        end();
+        Objects.requireNonNull(request).fail(failure(refusal.code(), refusal.message()));
+    }
+
+    void waits(String reason) {
+        if (!reason.isEmpty()) {
+            log.comment(reason);
+        }
+    }
+
+    private static ApiException failure(ErrorCode code, String message) {
+        return code == ErrorCode.BUSY
+                ? ApiException.of(429, "rate_limit_error", message)
+                : ApiException.of(502, "server_error", message);
     }
 
     private void heard(Local.GenerationNews news) {
         Answer current = answer;
-        if (over || current == null) {
+        if (over) {
+            return;
+        }
+        if (current == null) {
+            beforeAcceptance.add(news);
             return;
         }
         switch (news) {
@@ -101,9 +129,7 @@ final class Run {
                 end();
             }
             case Local.GenerationNews.Broken(ErrorCode code, String message) -> {
-                ApiException failure = code == ErrorCode.BUSY
-                        ? ApiException.of(429, "rate_limit_error", message)
-                        : ApiException.of(502, "server_error", message);
+                ApiException failure = failure(code, message);
                 if (wanted.stream()) {
                     log.fail(JSON.writeValueAsString(Replies.error(failure)));
                     streams.forget(id);
@@ -142,6 +168,7 @@ final class Run {
             over = true;
             metrics.over();
             consumer.unregister();
+            waiting.unregister();
         }
     }
 }

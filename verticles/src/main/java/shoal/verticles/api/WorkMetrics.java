@@ -17,6 +17,7 @@ final class WorkMetrics {
             String name = escaped(model.model());
             line(text, "shoal_hop_seconds{model=\"%s\",quantile=\"0.5\"} %s", name, seconds(model.hopMedianMicros()));
             line(text, "shoal_hop_seconds{model=\"%s\",quantile=\"0.99\"} %s", name, seconds(model.hopSlowMicros()));
+            line(text, "shoal_hop_seconds_sum{model=\"%s\"} %s", name, seconds(model.hopSumMicros()));
             line(text, "shoal_hop_seconds_count{model=\"%s\"} %d", name, model.hops());
         }
         head(text, "shoal_stage_busy_seconds_total", "counter", "Time that a stage has computed");

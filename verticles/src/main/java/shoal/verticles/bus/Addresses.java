@@ -85,7 +85,7 @@ public final class Addresses {
     /** {@link Local.SwarmReady}, published by the coordinator. */
     public static final String SWARM_READY = "local.swarm-ready";
 
-    /** {@link Local.StartGeneration} → {@link Local.GenerationAccepted}; answered by the coordinator. */
+    /** {@link Local.StartGeneration} → {@link Local.GenerationAccepted} or {@link Local.GenerationNews.Broken}; answered by the coordinator. */
     public static final String START_GENERATION = "local.start-generation";
 
     /** {@link Local.GenerationInherited} → true; answered by who tells clients. */
@@ -93,6 +93,9 @@ public final class Addresses {
 
     /** {@link Local.CancelGeneration}, told to the coordinator. */
     public static final String CANCEL_GENERATION = "local.cancel-generation";
+
+    /** {@link Local.Waiting}, told by the coordinator. */
+    public static final String WAITING = "local.waiting";
 
     /** {@link Local.AskSwarm} → {@link Local.SwarmState}; answered by the coordinator. */
     public static final String SWARM_STATE = "local.swarm-state";

@@ -277,6 +277,9 @@ public sealed interface Local {
     /** Which node runs which layers, and with which kernels. */
     record StageRun(NodeId node, LayerRange layers, String kernels) {}
 
+    /** @param reason why no request can go on until a node joins; empty when that is over */
+    record Waiting(String reason) implements Local {}
+
     /** Nobody listens any more. */
     record CancelGeneration(String id) implements Local {}
 
@@ -359,6 +362,7 @@ public sealed interface Local {
      * What one model's stages were measured to take.
      *
      * @param hops how many tokens tell what lies between the stages
+     * @param hopSumMicros the sum over these tokens
      * @param hopMedianMicros what each way from machine to machine adds to a token; 0 before the first
      * @param hopSlowMicros the same of the slowest in a hundred
      * @param replayedPositions that were sent once more to stages that took over
@@ -367,6 +371,7 @@ public sealed interface Local {
     record ModelWork(
             String model,
             long hops,
+            long hopSumMicros,
             long hopMedianMicros,
             long hopSlowMicros,
             long replayedPositions,

@@ -7,8 +7,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.ErrorCode;
@@ -42,6 +44,7 @@ final class Asking {
     private final Frame.Generate original;
     private final @Nullable SamplingValues chosen;
     private final Consumer<String> heard;
+
     private final Promise<GenerateClient.Answer> whole = Promise.promise();
     private final List<Frame.GeneratedToken> pieces = new ArrayList<>();
     private final StringBuilder text = new StringBuilder();
@@ -53,6 +56,7 @@ final class Asking {
             new PeerRefusedException(ErrorCode.LOST, "the coordinator is silent. Ask again.");
     private long heardNanos = System.nanoTime();
     private int turn;
+    private String waitingReason = "";
 
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
     private Frame.Generate request;
@@ -82,7 +86,12 @@ final class Asking {
 
     /** @param coordinators the first of them that answers is asked; the others are, beside those that it knows, when it is lost */
     void begin(List<Endpoint> coordinators) {
-        long timer = vertx.setPeriodic(LOOK_MILLIS, _ -> look());
+        long timer = vertx.setPeriodic(LOOK_MILLIS, _ -> {
+            look();
+            if (telling != null && silenceNanos() > TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS)) {
+                telling.askWhy();
+            }
+        });
         whole.future().onComplete(_ -> vertx.cancelTimer(timer));
         coordinators.forEach(each -> others.add(() -> endpoint.connect(each)));
         askFirst(coordinators, 0);
@@ -190,6 +199,7 @@ final class Asking {
         private final Consumer<PeerRefusedException> refused;
         private Frame.@Nullable GenerationStarted begun;
         private int told;
+        private boolean askingWhy;
 
         /** @param refused told if this one does not answer at all */
         Telling(FrameStream stream, Other other, Consumer<PeerRefusedException> refused) {
@@ -203,6 +213,25 @@ final class Asking {
             stream.onClose(
                     () -> gone(ErrorCode.LOST, stream.peer() + " went away before the answer was whole. Ask again."));
             stream.send(request).onSuccess(_ -> stream.end());
+        }
+
+        /** A coordinator of an earlier version refuses the question, and is not asked again. */
+        void askWhy() {
+            if (askingWhy || begun == null) {
+                return;
+            }
+            askingWhy = true;
+            stream.peer()
+                    .ask(StreamKind.GENERATE, new Frame.AskWaiting(), PATIENCE)
+                    .onSuccess(answer -> {
+                        askingWhy = false;
+                        if (answer instanceof Frame.Waiting(String reason) && !reason.equals(waitingReason)) {
+                            waitingReason = reason;
+                            if (!reason.isEmpty()) {
+                                LoggerFactory.getLogger(Asking.class).warn("{}", reason);
+                            }
+                        }
+                    });
         }
 
         private void hear(Frame frame) {

@@ -1,12 +1,14 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.model.text.Detokenizer;
@@ -51,6 +53,7 @@ final class Requests {
     private final JournalDesk desk;
     private final Map<String, Long> byId = new HashMap<>();
     private final Map<String, Told> journalled = new HashMap<>();
+    private String waitingReason = "";
 
     /** The model, and the machines that run it now. */
     record Serving(Model model, Pipeline pipeline) {}
@@ -76,6 +79,7 @@ final class Requests {
     }
 
     void start() {
+        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
         endpoint.onStream(StreamKind.GENERATE, this::serve);
         bus.answerLocally(Addresses.GENERATE, Command.Generate.class, this::generate);
         bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, this::startGeneration);
@@ -113,6 +117,10 @@ final class Requests {
         stream.onFrame(frame -> {
             if (frame instanceof Frame.AskSampling) {
                 tellSampling(stream);
+                return;
+            }
+            if (frame instanceof Frame.AskWaiting) {
+                stream.send(new Frame.Waiting(waitingReason)).onSuccess(_ -> stream.end());
                 return;
             }
             if (frame instanceof Frame.AskPlan wish) {
@@ -158,6 +166,9 @@ final class Requests {
 
     /** GENERATE: the whole answer in one reply. */
     private Future<Result.Generated> generate(Command.Generate request) {
+        if (!waitingReason.isEmpty()) {
+            throw new CommandException(waitingReason);
+        }
         Serving now = serving.get();
         Model model = now.model();
         return vertx.executeBlocking(() ->
@@ -179,13 +190,14 @@ final class Requests {
 
     // ------------------------------------------------------------------------------------ within the process
 
-    private Future<Local.GenerationAccepted> startGeneration(Local.StartGeneration request) {
+    /** Completes with {@link Local.GenerationAccepted}, or with {@link Local.GenerationNews.Broken} if the scheduler refuses. */
+    private Future<Local> startGeneration(Local.StartGeneration request) {
         long begun = System.nanoTime();
         Serving now = serving.get();
         Model model = now.model();
         int context = context(model);
         Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
-        return vertx.executeBlocking(() -> tokens(model, request, context)).map(prompt -> {
+        return vertx.executeBlocking(() -> tokens(model, request, context)).compose(prompt -> {
             int most = request.maxTokens() == 0 ? context - prompt.size() : request.maxTokens();
             int tokens = Math.min(most, Frame.Generate.MAX_TOKENS);
             var told = new Told(request, now, new AnswerClock(begun), begin(request, sampling, prompt, tokens));
@@ -193,7 +205,17 @@ final class Requests {
                     request.id(),
                     generations.run(
                             model, now.pipeline(), prompt, tokens, sampling, MAX_RECOVERIES, request.user(), told));
-            return new Local.GenerationAccepted(model.name(), prompt.size());
+            // The scheduler takes the request by a task of this event loop, so it has decided when the next one runs.
+            Promise<Local> decided = Promise.promise();
+            vertx.runOnContext(_ -> {
+                if (told.failure == null) {
+                    decided.complete(new Local.GenerationAccepted(model.name(), prompt.size()));
+                } else {
+                    byId.remove(request.id());
+                    decided.complete(told.failure);
+                }
+            });
+            return decided.future();
         });
     }
 
@@ -304,6 +326,7 @@ final class Requests {
         private final boolean inJournal;
         private boolean over;
         private boolean broken;
+        private Local.GenerationNews.@Nullable Broken failure;
 
         /** @param inJournal whether others are told of it, who may go on with it */
         Told(Local.StartGeneration request, Serving now, AnswerClock clock, boolean inJournal) {
@@ -388,7 +411,8 @@ final class Requests {
                 if (inJournal) {
                     desk.forget(request.id());
                 }
-                bus.tell(Addresses.generation(request.id()), new Local.GenerationNews.Broken(code, message));
+                failure = new Local.GenerationNews.Broken(code, message);
+                bus.tell(Addresses.generation(request.id()), failure);
             }
         }
 

@@ -145,6 +145,7 @@ final class Served {
         return new Local.ModelWork(
                 model.name(),
                 hops.seen(),
+                hops.sumMicros(),
                 hops.micros(0.5),
                 hops.micros(0.99),
                 scheduler.replayedPositions(),

@@ -81,6 +81,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     private int needed;
     private String waitingFor = "the bootstrap";
     private @Nullable String trouble;
+    private String toldWaiting = "";
 
     /** @param proof when a token has passed it */
     private record Early(Pipeline pipeline, List<NodeId> way, Future<Void> proof) {}
@@ -140,6 +141,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
 
     /** Another coordinator gives the work: what runs here fails. */
     void rest(String why) {
+        tellWaiting("");
         working = false;
         closing = false;
         pipeline = null;
@@ -193,6 +195,10 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         commands.lost(node);
         members.gone(node);
         holdings.lost(node);
+        if (accepting() != null && members.working().isEmpty()) {
+            tellWaiting("the swarm waits for a node to join: its last one, " + node.toShortHex()
+                    + ", is lost. Start a node.");
+        }
         Pipeline through = pipeline;
         again = true;
         if (through != null && through.runsOn(node)) {
@@ -206,6 +212,14 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
             }
             LOG.info("node {} is lost: {}", node.toShortHex(), why);
             tend();
+        }
+    }
+
+    /** Tells requests that no take-over is under way, or with an empty reason that this is over. */
+    private void tellWaiting(String reason) {
+        if (!reason.equals(toldWaiting)) {
+            toldWaiting = reason;
+            bus.tell(Addresses.WAITING, new Local.Waiting(reason));
         }
     }
 
@@ -258,6 +272,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     }
 
     private void joined(NodeId node) {
+        tellWaiting("");
         holdings.forgiveFailures();
         improving.joined();
         again = true;
@@ -299,6 +314,10 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
                 heal();
             } else {
                 troubled(String.valueOf(done.cause().getMessage()));
+                if (interrupted != null && done.cause() instanceof PlacementPlanner.NoPlacementException) {
+                    tellWaiting(
+                            "the swarm waits for a node to join: those that are left cannot hold the model. Start a node.");
+                }
                 vertx.setTimer(RETRY_MILLIS, _ -> heal());
             }
         });
@@ -517,6 +536,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         pipeline = planned;
         trying = null;
         interrupted = null;
+        tellWaiting("");
         holdings.computedBy(way);
         trouble = null;
         failures = 0;

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Vertx;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -62,6 +63,10 @@ class GenerateClientTest {
     /** @param answer to each request */
     private Endpoint coordinator(Consumer<FrameStream> answer) {
         return listening(stream -> stream.onFrame(frame -> {
+            if (frame instanceof Frame.AskWaiting) {
+                stream.reset(); // An earlier version does not know the question.
+                return;
+            }
             assertEquals(REQUEST, frame);
             answer.accept(stream);
         }));
@@ -220,5 +225,16 @@ class GenerateClientTest {
         assertEquals(
                 ErrorCode.BUSY,
                 assertThrows(PeerRefusedException.class, () -> ask(busy)).code());
+    }
+
+    @Test
+    void closingDoesNotRunIntoItsTimeout() {
+        Vertx own = Vertx.vertx();
+        QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
+                own,
+                Identity.create(),
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
+        Blocking.await(endpoint.connect(listening(FrameStream::reset)));
+        assertTrue(Blocking.close(endpoint, own, Duration.ofSeconds(30)));
     }
 }
