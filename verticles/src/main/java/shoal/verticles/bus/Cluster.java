@@ -48,8 +48,10 @@ public final class Cluster {
 
     private final Vertx vertx;
     private final HazelcastInstance hazelcast;
+    private final Endpoint busAddress;
 
-    private Cluster(Vertx vertx, HazelcastInstance hazelcast) {
+    private Cluster(Vertx vertx, HazelcastInstance hazelcast, Endpoint busAddress) {
+        this.busAddress = busAddress;
         this.vertx = vertx;
         this.hazelcast = hazelcast;
     }
@@ -62,6 +64,7 @@ public final class Cluster {
      * @param busPort TCP port of the event bus, 0 for any free one
      * @param members where the cluster already is; empty to found it
      * @param secret checked when somebody joins, and source of the bus's TLS; null on loopback
+     * @param publicHost where others reach both ports: the host, or a router that forwards them
      */
     public record Settings(
             NodeId self,
@@ -70,7 +73,20 @@ public final class Cluster {
             int port,
             int busPort,
             List<Endpoint> members,
-            @Nullable ClusterSecret secret) {}
+            @Nullable ClusterSecret secret,
+            String publicHost) {
+        /** For a member that others reach at the address that it listens on. */
+        public Settings(
+                NodeId self,
+                String name,
+                String host,
+                int port,
+                int busPort,
+                List<Endpoint> members,
+                @Nullable ClusterSecret secret) {
+            this(self, name, host, port, busPort, members, secret, host);
+        }
+    }
 
     /**
      * Joins, or founds the cluster. Blocks while it does: call it on a thread that may. Fails if there are members to join and
@@ -89,7 +105,12 @@ public final class Cluster {
         options.setEventBusOptions(busOptions(settings));
         var manager = new HazelcastClusterManager(hazelcast);
         var builder = Vertx.builder().with(options).withClusterManager(manager);
-        return LibraryLoading.toItsEnd(builder::buildClustered).map(vertx -> new Cluster(vertx, hazelcast));
+        return LibraryLoading.toItsEnd(builder::buildClustered)
+                .map(vertx -> new Cluster(
+                        vertx,
+                        hazelcast,
+                        new Endpoint(
+                                settings.publicHost(), manager.getNodeInfo().port())));
     }
 
     private static Config config(Settings settings) {
@@ -130,10 +151,13 @@ public final class Cluster {
                     .setAttribute(TEXT_TOKEN, settings.secret().joinToken(settings.name()));
         }
         var network = config.getNetworkConfig();
-        network.setPort(settings.port())
-                .setPortAutoIncrement(true)
-                .setPortCount(200)
-                .setReuseAddress(false);
+        // SO_REUSEADDR stays at Hazelcast's default, so that a restarted member gets its old port.
+        network.setPort(settings.port()).setPortAutoIncrement(true).setPortCount(200);
+        if (!settings.publicHost().equals(settings.host())) {
+            network.setPublicAddress(settings.publicHost());
+            // Hazelcast would bind outgoing sockets to the public address, which is not this machine's.
+            config.setProperty("hazelcast.socket.client.bind.any", "true");
+        }
         network.getInterfaces().setEnabled(true).addInterface(settings.host());
         var join = network.getJoin();
         join.getAutoDetectionConfig().setEnabled(false);
@@ -152,7 +176,7 @@ public final class Cluster {
 
     private static EventBusOptions busOptions(Settings settings) {
         var options = new EventBusOptions().setHost(settings.host()).setPort(settings.busPort());
-        options.setClusterPublicHost(settings.host());
+        options.setClusterPublicHost(settings.publicHost());
         if (settings.secret() != null) {
             var credentials = settings.secret().busCredentials();
             var trusted = new PemTrustOptions();
@@ -172,6 +196,11 @@ public final class Cluster {
 
     public Vertx vertx() {
         return vertx;
+    }
+
+    /** The TCP address to which others send this member's messages. */
+    public Endpoint busAddress() {
+        return busAddress;
     }
 
     /** TCP addresses of the members, this one first; what a welcome hands out. */

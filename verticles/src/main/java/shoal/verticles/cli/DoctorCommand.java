@@ -26,9 +26,13 @@ import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.codec.base.Endpoint;
 import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.launcher.JoinCheck;
+import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.quic.NativeQuic;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -52,6 +56,24 @@ final class DoctorCommand implements Callable<Integer> {
 
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")
     private List<String> assignments = List.of();
+
+    @Option(
+            names = "--bootstrap",
+            paramLabel = "HOST:PORT",
+            description = "Also try the connections to and from this member of a cluster.")
+    private @Nullable String bootstrap;
+
+    @Option(names = "--listen-addr", paramLabel = "HOST", description = "quic.host, as the node will get it.")
+    private @Nullable String listenAddress;
+
+    @Option(names = "--advertise-addr", paramLabel = "HOST[:PORT]", description = "quic.advertise, likewise.")
+    private @Nullable List<String> advertise;
+
+    @Option(names = "--cluster", paramLabel = "NAME", description = "cluster.name, likewise.")
+    private @Nullable String cluster;
+
+    @Option(names = "--secret-file", paramLabel = "FILE", description = "cluster.secretFile, likewise.")
+    private @Nullable String secretFile;
 
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
@@ -80,6 +102,10 @@ final class DoctorCommand implements Callable<Integer> {
         if (config != null) {
             reader.file(config);
         }
+        RoleCommand.option(reader, "--listen-addr", "quic.host", listenAddress);
+        RoleCommand.option(reader, "--advertise-addr", "quic.advertise", advertise);
+        RoleCommand.option(reader, "--cluster", "cluster.name", cluster);
+        RoleCommand.option(reader, "--secret-file", "cluster.secretFile", secretFile);
         assignments.forEach(reader::set);
         Profile profile = reader.read();
         java();
@@ -91,9 +117,12 @@ final class DoctorCommand implements Callable<Integer> {
         memory();
         disk(profile.store().directoryPath());
         quicPort(profile.quic());
-        busPort(profile.cluster());
+        busPort(profile);
         ipv6();
         model();
+        if (bootstrap != null && NativeQuic.whyUnavailable() == null) {
+            joining(profile, Endpoint.parse(bootstrap));
+        }
         boolean runs = findings.stream().noneMatch(finding -> finding.verdict() == Verdict.MISSING);
         if (json) {
             System.out.println(JsonMapper.shared().writeValueAsString(report(runs)));
@@ -271,17 +300,28 @@ final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    private void busPort(Profile.Cluster cluster) {
-        String what = "TCP port " + cluster.port();
-        try (var socket = new ServerSocket()) {
-            socket.bind(new InetSocketAddress(cluster.host(), cluster.port()));
-            ok(what, "free on " + cluster.host());
-        } catch (IOException | IllegalArgumentException taken) {
+    private void busPort(Profile profile) {
+        String what = "TCP port " + profile.cluster().port();
+        try (var socket = new ServerSocket(
+                profile.cluster().port(),
+                1,
+                new OwnAddresses(profile).choose(null).bind())) {
+            ok(what, "free on " + socket.getInetAddress().getHostAddress());
+        } catch (ProfileException unusable) {
+            findings.add(new Finding(what, Verdict.MISSING, String.valueOf(unusable.getMessage()), null));
+        } catch (IOException taken) {
             not(
                     Verdict.NOTE,
                     what,
-                    cluster.host() + ": " + taken.getMessage(),
+                    String.valueOf(taken.getMessage()),
                     "Nothing need be done: the next free port is taken.");
+        }
+    }
+
+    private void joining(Profile profile, Endpoint member) {
+        for (JoinCheck.Finding each : JoinCheck.run(profile, member, "shoal " + ShoalCommand.Version.number())) {
+            Verdict verdict = each.blocks() ? Verdict.MISSING : each.remedy() == null ? Verdict.OK : Verdict.NOTE;
+            findings.add(new Finding(each.what(), verdict, each.found(), each.remedy()));
         }
     }
 

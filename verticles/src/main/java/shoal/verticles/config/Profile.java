@@ -67,19 +67,11 @@ public record Profile(
 
     public record Cluster(
             String name,
-            String host,
+            @Nullable String host,
             int port,
             int busPort,
             @Nullable String secretFile,
-            int drainSeconds) {
-        public boolean isLoopback() {
-            return address("cluster.host", host).isLoopbackAddress();
-        }
-
-        public boolean isAnyAddress() {
-            return address("cluster.host", host).isAnyLocalAddress();
-        }
-    }
+            int drainSeconds) {}
 
     public record Store(
             String directory,

@@ -5,9 +5,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
-import java.net.Inet4Address;
-import java.net.NetworkInterface;
-import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -153,6 +150,7 @@ public final class RoleProcess {
             throw new ProfileException(
                     "a " + role.text() + " needs an address to know first. Pass --bootstrap HOST:PORT.");
         }
+        var addresses = new OwnAddresses(profile);
         ClusterSecret secret = secret();
         Path directory = profile.store().directoryPath();
         Files.createDirectories(directory);
@@ -174,23 +172,34 @@ public final class RoleProcess {
                         identity,
                         settings(secret, List.of()));
         List<Endpoint> members = welcome == null ? List.of() : welcome.busMembers();
+        OwnAddresses.Choice own = addresses.choose(welcome);
+        warnIfNobodyCanJoin(own);
         Cluster joined = await(Cluster.join(
                 new VertxOptions().setPreferNativeTransport(true),
                 new Cluster.Settings(
                         identity.nodeId(),
                         profile.cluster().name(),
-                        profile.cluster().host(),
+                        OwnAddresses.text(own.bind()),
                         profile.cluster().port(),
                         profile.cluster().busPort(),
                         members,
-                        secret)));
+                        secret,
+                        OwnAddresses.text(own.told()))));
         cluster = joined;
         Vertx vertx = joined.vertx();
         CommandBus bus = CommandBus.install(vertx);
         this.bus = bus;
-        QuicEndpoint quic = await(QuicEndpoint.open(vertx, identity, settings(secret, advertised(welcome))));
+        QuicEndpoint quic = await(QuicEndpoint.open(vertx, identity, settings(secret, own.quic())));
         endpoint = quic;
+        deploy(vertx, new BusReach(quic, profile.cluster(), role, joined.busAddress(), LOG::warn));
         quic.tellBusMembers(joined::members);
+        if (!own.bind().isLoopbackAddress()) {
+            LOG.info(
+                    "others are told UDP {}, and TCP {} and {}",
+                    quic.advertised().getFirst(),
+                    joined.members().getFirst(),
+                    joined.busAddress());
+        }
         new RunningNote(ProcessHandle.current().pid(), role.text(), here(quic.bound()), secretPath()).write(directory);
         Events told = new Events(System.out);
         if (events) {
@@ -256,58 +265,21 @@ public final class RoleProcess {
                 QuicEndpoint.PROTOCOL);
     }
 
-    /**
-     * Where others reach this machine: as the profile says; the bound address; or, where that means all of them, the one that a
-     * bootstrap saw packets come from, and without a bootstrap the first that another machine could reach.
-     */
-    private List<Endpoint> advertised(Frame.@Nullable Welcome welcome) throws SocketException {
-        if (!profile.quic().advertise().isEmpty() || !profile.quic().isAnyAddress()) {
-            return profile.quic().advertised();
-        }
-        if (welcome != null) {
-            return List.of(new Endpoint(welcome.observed().host(), 0));
-        }
-        return NetworkInterface.networkInterfaces()
-                .filter(RoleProcess::isUp)
-                .flatMap(NetworkInterface::inetAddresses)
-                .filter(address -> !address.isLoopbackAddress() && !address.isLinkLocalAddress())
-                .filter(address -> profile.quic().host().contains(":") || address instanceof Inet4Address)
-                .map(address -> new Endpoint(address.getHostAddress(), 0))
-                .findFirst()
-                .map(List::of)
-                .orElse(List.of());
-    }
-
-    private static boolean isUp(NetworkInterface network) {
-        try {
-            return network.isUp();
-        } catch (SocketException unknown) {
-            return false;
-        }
-    }
-
     private @Nullable ClusterSecret secret() throws IOException {
-        if (profile.cluster().isAnyAddress()) {
-            throw new ProfileException("cluster.host is " + profile.cluster().host()
-                    + "; name the one address of this machine that the others reach.");
-        }
         String file = profile.cluster().secretFile();
-        if (file != null) {
-            return ClusterSecret.read(Path.of(file));
-        }
-        if (!profile.cluster().isLoopback()) {
-            throw new ProfileException("cluster.host " + profile.cluster().host()
-                    + " can be reached from elsewhere, so cluster.secretFile must name the cluster's secret. Make one with: "
-                    + "head -c 32 /dev/urandom | base64 > FILE");
-        }
-        if (!profile.quic().isLoopback()) {
+        return file == null ? null : ClusterSecret.read(Path.of(file));
+    }
+
+    private void warnIfNobodyCanJoin(OwnAddresses.Choice own) {
+        if (own.bind().isLoopbackAddress() && !profile.quic().isLoopback()) {
             LOG.warn(
-                    "QUIC listens on {}, but the cluster's bus on {} only: other machines can fetch files here, and cannot join. "
-                            + "Set cluster.host and cluster.secretFile.",
+                    "QUIC listens on {}, but the cluster's bus on {} only: other machines can fetch files here, and cannot join. {}",
                     profile.quic().host(),
-                    profile.cluster().host());
+                    OwnAddresses.text(own.bind()),
+                    profile.cluster().secretFile() == null
+                            ? "Set cluster.secretFile."
+                            : "Set cluster.host to this machine's address.");
         }
-        return null;
     }
 
     /** A node that is pinned to a shard and has its file is ready before anybody knows of it. */

@@ -31,7 +31,8 @@ class ProfileReaderTest {
         Profile profile =
                 new ProfileReader().file(samples.resolve(role + ".json")).read();
         assertEquals(role, profile.role());
-        assertTrue(profile.cluster().isLoopback());
+        assertTrue(profile.quic().isLoopback());
+        assertNull(profile.cluster().host(), "the bus follows --listen-addr");
     }
 
     @Test

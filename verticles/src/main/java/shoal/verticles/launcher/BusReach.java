@@ -1,0 +1,145 @@
+package shoal.verticles.launcher;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.Vertx;
+import io.vertx.core.net.NetClient;
+import io.vertx.core.net.NetClientOptions;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.config.Profile;
+import shoal.verticles.quic.FrameStream;
+import shoal.verticles.quic.PeerConnection;
+import shoal.verticles.quic.QuicEndpoint;
+
+/**
+ * Finds an event bus that cannot be reached. Its machine joins all the same, by connections that it opens itself, and then hears no
+ * command. So members ask each other over QUIC to dial back, and both sides warn. One event loop.
+ */
+final class BusReach extends VerticleBase {
+    static final Duration DIAL_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(15);
+    private static final Logger LOG = LoggerFactory.getLogger(BusReach.class);
+
+    private final QuicEndpoint endpoint;
+    private final Profile.Cluster cluster;
+    private final Role role;
+    private final Endpoint bus;
+    private final Consumer<String> warnings;
+    private final Set<NodeId> asked = new HashSet<>();
+    private final Map<NodeId, Endpoint> warnedOf = new HashMap<>();
+
+    /** @param bus where others should reach this process's bus */
+    BusReach(QuicEndpoint endpoint, Profile.Cluster cluster, Role role, Endpoint bus, Consumer<String> warnings) {
+        this.endpoint = endpoint;
+        this.cluster = cluster;
+        this.role = role;
+        this.bus = bus;
+        this.warnings = warnings;
+    }
+
+    @Override
+    public Future<?> start() {
+        endpoint.onStream(StreamKind.REACH, stream -> stream.onFrame(frame -> answer(stream, frame)));
+        if (cluster.secretFile() != null) { // Without a secret the whole bus is on loopback.
+            endpoint.onPeer(this::check);
+        }
+        return Future.succeededFuture();
+    }
+
+    private void check(PeerConnection peer) {
+        boolean amongNodes = role == Role.NODE && peer.role() == Role.NODE;
+        if (amongNodes
+                || peer.role() == Role.CLIENT
+                || !peer.cluster().equals(cluster.name())
+                || !asked.add(peer.id())) {
+            return;
+        }
+        askToDial(peer, bus)
+                .onSuccess(answer -> {
+                    if (!answer.failure().isEmpty()) {
+                        warnOnce(
+                                endpoint.nodeId(),
+                                bus,
+                                name(peer) + " cannot reach this machine's event bus at TCP " + bus + " ("
+                                        + answer.failure() + "), so no commands or replies arrive here. "
+                                        + remedy("here"));
+                    }
+                })
+                .onFailure(failure -> LOG.debug("{} did not dial back: {}", peer, failure.getMessage()));
+    }
+
+    private void answer(FrameStream stream, Frame frame) {
+        PeerConnection peer = stream.peer();
+        if (!(frame instanceof Frame.DialBack(Endpoint address))) {
+            stream.refuse(ErrorCode.UNSUPPORTED, "DIAL_BACK is taken here, not " + frame.type());
+            return;
+        }
+        // A holder of the secret can name any address to the bus anyway. A stranger must not probe ports through us.
+        if (cluster.secretFile() == null) {
+            stream.refuse(ErrorCode.NOT_ALLOWED, "only a cluster with a secret dials back.");
+            return;
+        }
+        dial(vertx, address).onSuccess(failure -> {
+            if (!failure.isEmpty() && peer.role() != Role.CLIENT) {
+                warnOnce(
+                        peer.id(),
+                        address,
+                        "the event bus of " + name(peer) + " cannot be reached at TCP " + address + " (" + failure
+                                + "), so no commands or replies arrive there. " + remedy("there"));
+            }
+            stream.send(new Frame.DialedBack(failure, bus)).onSuccess(_ -> stream.end());
+        });
+    }
+
+    private void warnOnce(NodeId owner, Endpoint address, String warning) {
+        if (!address.equals(warnedOf.put(owner, address))) {
+            warnings.accept(warning);
+        }
+    }
+
+    private static String name(PeerConnection peer) {
+        return peer.role().text() + " " + peer.id().toShortHex();
+    }
+
+    static String remedy(String where) {
+        return "Set cluster.busPort " + where
+                + " and open that port, or correct cluster.host; behind a router, forward the port and pass --advertise-addr.";
+    }
+
+    /** Fails if the peer is of a version that does not dial back. */
+    static Future<Frame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
+        return peer.ask(StreamKind.REACH, new Frame.DialBack(address), ASK_TIMEOUT)
+                .map(Frame.DialedBack.class::cast);
+    }
+
+    /** Opens a connection and closes it. Completes with the cause of a failure, or with an empty text. */
+    static Future<String> dial(Vertx vertx, Endpoint address) {
+        NetClient client =
+                vertx.createNetClient(new NetClientOptions().setConnectTimeout((int) DIAL_TIMEOUT.toMillis()));
+        return client.connect(address.port(), address.host())
+                .map("")
+                .otherwise(BusReach::cause)
+                .onComplete(_ -> client.close());
+    }
+
+    private static String cause(Throwable failure) {
+        String message = String.valueOf(failure.getMessage());
+        if (message.contains("timed out")) {
+            return "no answer in " + DIAL_TIMEOUT.toSeconds() + " s";
+        }
+        return message.contains("refused") ? "connection refused" : "unreachable";
+    }
+}

@@ -1,0 +1,96 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
+
+/** A machine with Docker's bridge, a VPN and a LAN, behind the router 203.0.113.9. */
+class OwnAddressesTest {
+    private static final LocalNetwork MACHINE = new LocalNetwork() {
+        @Override
+        public boolean isOwn(InetAddress address) {
+            return address.isLoopbackAddress()
+                    || links().stream().anyMatch(link -> link.address().equals(address));
+        }
+
+        @Override
+        public InetAddress sourceFor(InetAddress target) {
+            return InetAddress.ofLiteral(target.getAddress()[0] == 10 ? "10.8.0.2" : "192.168.1.2");
+        }
+
+        @Override
+        public List<Link> links() {
+            return List.of(
+                    new Link("docker0", InetAddress.ofLiteral("172.17.0.1"), false),
+                    new Link("wg0", InetAddress.ofLiteral("10.8.0.2"), false),
+                    new Link("eth0", InetAddress.ofLiteral("192.168.1.2"), true));
+        }
+    };
+
+    /** @param bus the bootstrap's, whose QUIC is at 198.51.100.1; null without a bootstrap */
+    private static OwnAddresses.Choice choose(String keys, String bus) throws IOException {
+        var reader = new ProfileReader().set("cluster.secretFile=s").set("quic.host=0.0.0.0");
+        Stream.of(keys.split(" ")).forEach(reader::set);
+        return new OwnAddresses(reader.read(), MACHINE)
+                .choose(
+                        bus == null
+                                ? null
+                                : new Frame.Welcome(
+                                        "test",
+                                        Role.RENDEZVOUS,
+                                        "shoal",
+                                        List.of(new Endpoint("198.51.100.1", 1)),
+                                        new Endpoint("203.0.113.9", 1),
+                                        List.of(new Endpoint(bus, 1)),
+                                        Hash256.ZERO));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            quic.host=10.8.0.2                                  |              | 10.8.0.2    | 10.8.0.2    |
+            quic.host=10.8.0.2 cluster.secretFile=null          |              | 127.0.0.1   | 127.0.0.1   |
+            quic.host=127.0.0.1 cluster.host=localhost          |              | 127.0.0.1   | 127.0.0.1   |
+            quic.host=0.0.0.0                                   |              | 192.168.1.2 | 192.168.1.2 | 192.168.1.2
+            cluster.host=10.8.0.2                               |              | 10.8.0.2    | 10.8.0.2    | 10.8.0.2
+            quic.host=0.0.0.0                                   | 10.8.0.1     | 10.8.0.2    | 10.8.0.2    | 203.0.113.9
+            quic.advertise=203.0.113.9                          | 198.51.100.1 | 192.168.1.2 | 203.0.113.9 | 203.0.113.9
+            quic.advertise=203.0.113.9 cluster.host=192.168.1.2 | 198.51.100.1 | 192.168.1.2 | 203.0.113.9 | 203.0.113.9
+            quic.advertise=203.0.113.9 cluster.host=203.0.113.9 |              | 192.168.1.2 | 203.0.113.9 | 203.0.113.9
+            quic.advertise=203.0.113.9 cluster.host=10.8.0.2    | 10.8.0.1     | 10.8.0.2    | 10.8.0.2    | 203.0.113.9
+            """)
+    void othersAreToldWhatTheyCanReach(String keys, String bus, String bind, String told, String quic)
+            throws IOException {
+        assertEquals(
+                new OwnAddresses.Choice(
+                        InetAddress.ofLiteral(bind),
+                        InetAddress.ofLiteral(told),
+                        quic == null ? List.of() : List.of(new Endpoint(quic, 0))),
+                choose(keys, bus));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            quic.host=127.0.0.1      | 198.51.100.1 | Pass --listen-addr
+            cluster.host=127.0.0.1   | 198.51.100.1 | Set cluster.host to this machine's address
+            cluster.host=192.168.1.3 |              | is no address of this machine
+            cluster.secretFile=null  | 127.0.0.1    | no other machine can join
+            """)
+    void whatCannotWorkIsRefusedBeforeJoining(String keys, String bus, String expected) {
+        String message =
+                assertThrows(ProfileException.class, () -> choose(keys, bus)).getMessage();
+        assertTrue(message.contains(expected), message);
+    }
+}
