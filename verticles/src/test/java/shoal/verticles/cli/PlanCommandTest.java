@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.config.Home;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -113,6 +114,10 @@ class PlanCommandTest {
             delimiter = '|',
             value = {
                 "[1 | is no JSON",
+                "{'roundTripMs':1} | roundTripMs is no key of a nodes file",
+                "{'nodes':[{'name':'a','ram':1}]} | ram is no key of a node; known here are name, memory,",
+                "{'nodes':[{'name':'a','memory':1}],'links':[{'form':'a'}]} | form is no key of a link",
+                "{'nodes':[{'name':'a','memory':1,'memory':2}]} | nodes.0.memory stands twice (again in line 1)",
                 "{} | nodes is missing; it must be a list",
                 "{'nodes':[{'name':'a'}]} | memory of a is missing",
                 "{'nodes':[{'name':'a','memory':'much'}]} | memory of a",
@@ -147,5 +152,20 @@ class PlanCommandTest {
         assertEquals(8, said.strip().lines().count(), said);
         assertTrue(said.contains("--at is 'ftp://x'"), said);
         assertTrue(said.contains("--at is missing"), said);
+    }
+
+    @Test
+    void aNodesFileFromWindowsIsFoundFromTheHomeDirectory() throws IOException {
+        Path file = nodes(THREE);
+        assertEquals(0, run("plan", MODEL, "--nodes", file.toString()));
+        String clean = out.toString(StandardCharsets.UTF_8);
+        out.reset();
+        Files.writeString(file, "\uFEFF" + Files.readString(file).replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
+        Path home = Home.path("~").toRealPath();
+        assertEquals(
+                0,
+                run("plan", "~/" + home.relativize(Path.of(MODEL).toRealPath()), "--nodes=~/" + home.relativize(file)),
+                err::toString);
+        assertEquals(clean, out.toString(StandardCharsets.UTF_8));
     }
 }

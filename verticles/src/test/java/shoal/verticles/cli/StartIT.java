@@ -47,10 +47,13 @@ final class StartIT {
 
     /** What does not end in order is cut off after seconds, and every Ctrl-C would take as long. */
     @Test
-    void aRoleLeavesInOrder() {
+    void aRoleLeavesInOrder() throws IOException {
+        Path temporary = Files.createDirectory(directory.resolve("temporary"));
         try (var program = new Program(directory)) {
+            program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
             var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--set", "log.level=debug");
             rendezvous.awaitReady();
+            assertEquals(List.of(), List.of(temporary.toFile().list()), "a kill would leave these behind");
             rendezvous.closeInput();
             assertEquals(0, rendezvous.awaitExit(), rendezvous::said);
             assertFalse(rendezvous.said().contains("did not leave in order"), rendezvous::said);
