@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.RawPart;
 
 /** Decides by their names which files of a checkpoint are read. Every other file is left unopened. */
 final class CheckpointFiles {
@@ -75,6 +76,13 @@ final class CheckpointFiles {
         }
         if (any(names, ".*\\.gguf")) {
             return "there are GGUF files here and no safetensors. A GGUF file needs no conversion: name it as the model.";
+        }
+        for (String name : new TreeSet<>(names)) {
+            RawPart part = RawPart.of(name);
+            if (part != null) {
+                return "the model here was cut into parts by bytes. In a folder with all of them, run "
+                        + part.joinCommand() + " to join them.";
+            }
         }
         return "there is no " + SINGLE + " and no " + INDEX + ". Name the folder or repository that holds the weights.";
     }

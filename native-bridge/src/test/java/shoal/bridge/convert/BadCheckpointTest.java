@@ -149,6 +149,12 @@ class BadCheckpointTest {
     }
 
     @Test
+    void aFolderOfRawParts() throws IOException {
+        Files.move(checkpoint.folder.resolve("model.safetensors"), checkpoint.folder.resolve("m.gguf.aa"));
+        assertRefused("cat m.gguf.?? > m.gguf");
+    }
+
+    @Test
     void partsThatDoNotFitTogether() throws IOException {
         checkpoint.shard(NORM::equals);
         checkpoint.writeWeights("a.safetensors", List.of(NORM, "lm_head.weight"), _ -> {});

@@ -18,8 +18,18 @@ final class ModelChoice {
     private final List<Frame.FileEntry> files;
     private final List<Frame.FileEntry> named;
 
-    /** @param wanted a name or a hash, null for the only model; a part of a split set stands for the joined file */
+    /**
+     * @param wanted a name or a hash, null for the only model; the name of a split set's part stands for the joined file
+     * @throws CommandException for the hash of a part, which says nothing about the rest of the model
+     */
     ModelChoice(List<Frame.FileEntry> files, @Nullable String wanted) {
+        for (Frame.FileEntry file : files) {
+            String joined = SplitSet.joinedName(file.name());
+            if (joined != null && hasHash(file, wanted)) {
+                throw new CommandException("coordinator.model is the hash of one part, " + file.name()
+                        + ". Give the name or the hash of " + joined + ".");
+            }
+        }
         this.files = files;
         named = files.stream()
                 .filter(file -> wanted == null || isCalled(file, wanted))
@@ -89,12 +99,13 @@ final class ModelChoice {
                 && SplitSet.joinedName(name) == null;
     }
 
+    private static boolean hasHash(Frame.FileEntry file, @Nullable String hash) {
+        return file.infoHash().toHex().equals(hash) || file.piecesRoot().toHex().equals(hash);
+    }
+
     private static boolean isCalled(Frame.FileEntry file, String wanted) {
         String joined = SplitSet.joinedName(file.name());
-        return wanted.equals(file.infoHash().toHex())
-                || wanted.equals(file.piecesRoot().toHex())
-                || isCalled(file.name(), wanted)
-                || joined != null && isCalled(joined, wanted);
+        return hasHash(file, wanted) || isCalled(file.name(), wanted) || joined != null && isCalled(joined, wanted);
     }
 
     private static boolean isCalled(String name, String wanted) {

@@ -79,17 +79,16 @@ final class ModelFinder {
     private Future<Frame.FileEntry> findVocabulary(int index, @Nullable String unjoinedSet) {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         if (index >= bootstrap.size()) {
+            if (unjoinedSet != null) {
+                return Future.failedFuture(new CommandException(unjoinedSet));
+            }
             return Future.failedFuture(
                     new CommandException(
-                            unjoinedSet != null
-                                    ? unjoinedSet
-                                    : "no bootstrap seeds a vocabulary file or a model"
-                                            + (profile.coordinator().model() == null
-                                                    ? ""
-                                                    : " of "
-                                                            + profile.coordinator()
-                                                                    .model())
-                                            + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
+                            "no bootstrap seeds a vocabulary file or a model"
+                                    + (profile.coordinator().model() == null
+                                            ? ""
+                                            : " of " + profile.coordinator().model())
+                                    + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
         }
         return endpoint.connect(bootstrap.get(index))
                 .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))

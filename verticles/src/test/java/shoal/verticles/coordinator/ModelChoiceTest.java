@@ -31,7 +31,7 @@ class ModelChoiceTest {
 
     @Test
     void everyNameOfASetMeansTheJoinedFile() {
-        for (String wanted : List.of("m", "m.gguf", FIRST, SECOND, hash(0).toHex())) {
+        for (String wanted : List.of("m", "m.gguf", FIRST, SECOND, hash(2).toHex())) {
             assertEquals(
                     "m.gguf",
                     choice(wanted, FIRST, SECOND, "m.gguf", "other.gguf").file().name(),
@@ -50,6 +50,11 @@ class ModelChoiceTest {
         assertTrue(choice("m", FIRST).unjoinedSet().contains("lacks " + SECOND));
         assertTrue(choice(null, FIRST, SECOND).unjoinedSet().contains("hashing"));
         assertNull(choice("other", FIRST).unjoinedSet());
+    }
+
+    @Test
+    void theHashOfOnePartPinsNoModel() {
+        assertThrows(CommandException.class, () -> choice(hash(0).toHex(), FIRST, SECOND, "m.gguf"));
     }
 
     @Test
