@@ -86,7 +86,7 @@ final class ApiIT {
 
         String alone = generate(model, "Once upon a time");
         completions(alone);
-        chat(generate(model, "[user]Tell a story.\n[assistant]"));
+        chat(generate(model, "[user]Tell a story.\nOnce upon a time\n[assistant]"));
         everyMachineIsListed(Stream.concat(Stream.of(rendezvous, coordinator), nodes.stream())
                 .toList());
         badRequests();
@@ -152,8 +152,8 @@ final class ApiIT {
 
     private void chat(String alone) throws Exception {
         String ask = """
-                {"model":"stories","messages":[{"role":"user","content":[{"type":"text","text":"Tell a "},
-                {"type":"text","text":"story."}]}],"max_completion_tokens":40,"temperature":0""";
+                {"model":"stories","messages":[{"role":"user","content":[{"type":"text","text":"Tell a story."},
+                {"type":"text","text":"Once upon a time"}]}],"max_completion_tokens":40,"temperature":0""";
         JsonNode whole = post("/chat/completions", ask + "}", 200);
         JsonNode message = whole.path("choices").get(0).path("message");
         assertEquals("assistant", message.path("role").asString());
