@@ -284,6 +284,10 @@ public final class ProfileReader {
         String type = rule.path("type").isArray()
                 ? rule.path("type").get(0).asString() + " or null"
                 : rule.path("type").asString();
+        if (rule.has("minLength")) {
+            return "a text that is not empty"
+                    + (rule.has("maxLength") ? ", of at most " + rule.get("maxLength") + " characters" : "");
+        }
         if (rule.has("maximum")) {
             return "a whole number " + rule.get("minimum") + ".." + rule.get("maximum");
         }
