@@ -56,6 +56,12 @@ record CodePoints(List<Range> ranges) {
         return of(rest);
     }
 
+    CodePoints or(CodePoints other) {
+        List<Range> all = new ArrayList<>(ranges);
+        all.addAll(other.ranges);
+        return of(all);
+    }
+
     CodePoints and(CodePoints other) {
         List<Range> both = new ArrayList<>();
         for (Range a : ranges) {

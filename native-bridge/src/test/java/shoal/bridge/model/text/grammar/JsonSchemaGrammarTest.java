@@ -101,6 +101,10 @@ class JsonSchemaGrammarTest {
                 "{\"definitions\":{\"a~/b\":{\"type\":\"boolean\"}},\"type\":\"array\",\"items\":{\"$ref\":\"#/definitions/a~0~1b\"}}"
             })
     void whatIsDrawnIsValid(String text) {
+        assertDrawsAreValid(text);
+    }
+
+    static void assertDrawsAreValid(String text) {
         JsonNode schema = JSON.readTree(text);
         var validator = SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
                 .getSchema(schema);
@@ -151,8 +155,15 @@ class JsonSchemaGrammarTest {
         }
     }
 
-    private static boolean accepts(String schema, String json) {
-        var matcher = new GrammarMatcher(grammar(schema), WORDS);
+    static GrammarMatcher matcher(String schema) {
+        return new GrammarMatcher(grammar(schema), WORDS);
+    }
+
+    static boolean accepts(String schema, String json) {
+        return accepts(matcher(schema), json);
+    }
+
+    static boolean accepts(GrammarMatcher matcher, String json) {
         byte[] bytes = json.getBytes(StandardCharsets.UTF_8);
         int[] ids = new int[bytes.length];
         for (int i = 0; i < ids.length; i++) {
@@ -202,7 +213,7 @@ class JsonSchemaGrammarTest {
     @ParameterizedTest
     @CsvSource(delimiter = '~', textBlock = """
             {"not":{}}                                   ~ the JSON schema's 'not' can't be kept to by a grammar; leave it out
-            {"type":"array","uniqueItems":true}          ~ the JSON schema's 'uniqueItems' can't be kept to by a grammar; leave it out
+            {"type":"array","uniqueItems":true}          ~ the JSON schema's 'uniqueItems' needs items from a fixed list, such as an enum; list them, or leave it out
             {"type":"wombat"}                            ~ the JSON schema's type 'wombat' is not known
             {"typ":"string"}                             ~ the JSON schema has 'typ', which is not known
             {"$ref":"http://example.com/x"}              ~ the JSON schema refers to 'http://example.com/x'; only places of its own, beginning with #, can be looked up
@@ -212,7 +223,18 @@ class JsonSchemaGrammarTest {
             {"enum":["a"],"pattern":"^a"}                ~ the JSON schema lists values, and has 'pattern' for them too; leave out what 'pattern' forbids, and 'pattern'
             {"enum":[]}                                  ~ the JSON schema's 'enum' is empty
             {"type":"integer","minimum":3,"maximum":2}   ~ the JSON schema leaves no whole number between 3 and 2
-            {"type":"string","pattern":"(?=a)"}          ~ the JSON schema's pattern has a group that looks around or has a name near character 1, which a grammar can't say
+            {"type":"string","pattern":"(?<=a)"}         ~ the JSON schema's pattern has a look-behind near character 1, which a grammar can't say
+            {"pattern":"^a{5}$","maxLength":4}           ~ no text fits the JSON schema's 'pattern' or 'format' and its lengths
+            {"pattern":"a.{30}$","minLength":1}          ~ the JSON schema's 'pattern' is too complex for a grammar; simplify it, or leave out its lengths
+            {"pattern":"(?=((a{999}){999}){999})"}       ~ the JSON schema's 'pattern' is too complex for a grammar; simplify it, or leave out its lengths
+            {"pattern":"(?=(a*){999})"}                  ~ the JSON schema's 'pattern' is too complex for a grammar; simplify it, or leave out its lengths
+            {"type":"integer","multipleOf":7}            ~ the JSON schema's 'multipleOf' must be 1, 0.1, 0.01 and so on; list the values, or leave it out
+            {"items":{"enum":[1,1.0]},"uniqueItems":true,"minItems":2} ~ the JSON schema's 'minItems' is 2, but it allows 1 unique items
+            {"propertyNames":{"maxLength":1},"required":["ab"]} ~ the JSON schema requires 'ab' and does not allow it
+            {"propertyNames":{"not":{}}}                 ~ the JSON schema's 'not' can't be kept to by a grammar; leave it out
+            {"name":"x","schema":{"type":"string"}}      ~ the JSON schema is wrapped in another object; give only what stands under 'schema'
+            {"type":"function","function":{"parameters":{}}} ~ the JSON schema is wrapped in another object; give only what stands under 'function.parameters'
+            {"$ref":"#/100%"}                            ~ the JSON schema refers to '#/100%', which is not there
             {"type":"array","minItems":20000}            ~ the JSON schema wants at least 19999 of something, allowed 0..10000
             [1]                                          ~ the JSON schema has [1] as a schema, it must be an object
             {"properties":{"a":null}}                    ~ the JSON schema has null as a schema, it must be an object
@@ -278,6 +300,8 @@ class JsonSchemaGrammarTest {
                 "q":{"allOf":[{"properties":{"x":{"maximum":5}}},{"properties":{"x":{"exclusiveMaximum":4.5}}}]},
                 "r":{"anyOf":[{"$ref":"#/$defs/a"},{"const":"c"},{"enum":["d",null]}]},
                 "s":{"$ref":"#/$defs/b","maximum":7},"t":{"type":"string","pattern":"^a+$"},"u":{"format":"date"},
+                "w":{"uniqueItems":true,"maxItems":2,"items":{"anyOf":[{"enum":[1],"multipleOf":1},{"type":"boolean"}]}},
+                "x":{"propertyNames":{"pattern":"(?=a)","maxLength":3},"nullable":true},"y":{"patternProperties":{"a":{"multipleOf":0.1}}},
                 "v":{"type":"array","prefixItems":[{"type":"null"}],"items":{"oneOf":[true]},"minItems":1,"maxItems":3}}}""");
         assertTrue(grammar(all.toString()).toString().length() > 0);
         List<JsonPointer> places = new ArrayList<>();

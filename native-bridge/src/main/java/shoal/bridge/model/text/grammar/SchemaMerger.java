@@ -1,0 +1,208 @@
+package shoal.bridge.model.text.grammar;
+
+import static shoal.bridge.model.text.grammar.SchemaValues.decimal;
+import static shoal.bridge.model.text.grammar.SchemaValues.list;
+import static shoal.bridge.model.text.grammar.SchemaValues.map;
+import static shoal.bridge.model.text.grammar.SchemaValues.shortened;
+import static shoal.bridge.model.text.grammar.SchemaValues.text;
+import static shoal.bridge.model.text.grammar.SchemaValues.types;
+import static shoal.bridge.model.text.grammar.SchemaValues.without;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+
+/** Joins schemas that must all hold into one, within a bound on the work. */
+final class SchemaMerger {
+    private static final int MAX_VALUES = 200_000;
+
+    /** Stands as the value of "pattern" where several must match. */
+    record Patterns(List<String> all) {
+        static List<String> of(@Nullable Object pattern) {
+            return pattern instanceof Patterns several ? several.all : List.of(text(pattern, "pattern"));
+        }
+    }
+
+    private int depth;
+    private int valuesRead;
+
+    /** Returns what the schema's $ref points to. */
+    Object target(Map<String, @Nullable Object> schema) {
+        if (!(schema.get("$ref") instanceof SchemaReference reference)) {
+            throw new MalformedException("the JSON schema's '$ref' must be a text that points to a schema");
+        }
+        charge(size(reference.toString()));
+        return reference.target();
+    }
+
+    /** A schema with its reference, if any, and its allOf put in. */
+    Map<String, @Nullable Object> expanded(@Nullable Object schema) {
+        if (++depth > SchemaValues.MAX_DEPTH) {
+            throw new MalformedException(
+                    "the JSON schema's references and allOf run in a circle, or deeper than " + SchemaValues.MAX_DEPTH);
+        }
+        try {
+            if (Boolean.TRUE.equals(schema)) {
+                return Map.of();
+            }
+            Map<String, @Nullable Object> result = map(schema, "a schema");
+            if (result.containsKey("$ref")) {
+                result = merge(without(result, "$ref"), expanded(target(result)));
+            }
+            if (result.containsKey("allOf")) {
+                List<?> parts = list(result.get("allOf"), "allOf");
+                result = without(result, "allOf");
+                for (Object part : parts) {
+                    result = merge(result, expanded(part));
+                }
+            }
+            return result;
+        } finally {
+            depth--;
+        }
+    }
+
+    /** Schema a, where b speaks of all other properties, or of all items, and a of some that are others to b. */
+    private Map<String, @Nullable Object> asOthers(Map<String, @Nullable Object> a, Map<String, @Nullable Object> b) {
+        Map<String, @Nullable Object> result = new LinkedHashMap<>(a);
+        Object additional = b.get("additionalProperties");
+        if (additional != null && a.get("properties") != null) {
+            Set<?> named = b.get("properties") instanceof Map<?, ?> own ? own.keySet() : Set.of();
+            Map<String, @Nullable Object> properties = new LinkedHashMap<>(map(a.get("properties"), "properties"));
+            charge(properties.size());
+            properties.replaceAll((name, schema) -> named.contains(name) ? schema : both(schema, additional));
+            result.put("properties", properties);
+        }
+        Object items = b.get("items");
+        if (items != null && !b.containsKey("prefixItems") && a.get("prefixItems") instanceof List<?> first) {
+            charge(first.size());
+            List<@Nullable Object> all = new ArrayList<>();
+            first.forEach(schema -> all.add(both(schema, items)));
+            result.put("prefixItems", all);
+        }
+        return result;
+    }
+
+    private static @Nullable Object both(@Nullable Object a, Object b) {
+        if (b.equals(true) || Boolean.FALSE.equals(a)) {
+            return a;
+        }
+        return b.equals(false) ? b : Map.of("allOf", Arrays.asList(a, b));
+    }
+
+    /** What both allow. */
+    Map<String, @Nullable Object> merge(Map<String, @Nullable Object> a, Map<String, @Nullable Object> b) {
+        charge(1 + a.size() + b.size());
+        Map<String, @Nullable Object> merged = new LinkedHashMap<>(asOthers(a, b));
+        asOthers(b, a).forEach((key, value) -> {
+            Object mine = merged.putIfAbsent(key, value);
+            if (mine == null || value == null || !Keywords.isConstraint(key)) {
+                return;
+            }
+            charge(size(mine) + size(value));
+            if (mine.equals(value)) {
+                return;
+            }
+            merged.put(
+                    key,
+                    switch (key) {
+                        case "properties" -> {
+                            Map<String, @Nullable Object> all = new LinkedHashMap<>(map(mine, key));
+                            map(value, key).forEach((name, schema) -> {
+                                Object had = all.get(name);
+                                all.put(name, had == null ? schema : Map.of("allOf", Arrays.asList(had, schema)));
+                            });
+                            yield all;
+                        }
+                        case "required" -> {
+                            Set<Object> all = new LinkedHashSet<>(list(mine, key));
+                            all.addAll(list(value, key));
+                            yield new ArrayList<>(all);
+                        }
+                        case "type" -> {
+                            Set<Object> both = new LinkedHashSet<>();
+                            Set<?> others = new HashSet<>(types(value));
+                            for (Object one : types(mine)) {
+                                if (others.contains(one) || "integer".equals(one) && others.contains("number")) {
+                                    both.add(one);
+                                } else if ("number".equals(one) && others.contains("integer")) {
+                                    both.add("integer");
+                                }
+                            }
+                            if (both.isEmpty()) {
+                                throw new MalformedException("the JSON schema wants the types "
+                                        + shortened(types(mine) + " and " + types(value)) + " at once");
+                            }
+                            yield new ArrayList<>(both);
+                        }
+                        case "enum" -> {
+                            List<Object> both = new ArrayList<>(list(mine, key));
+                            both.retainAll(new HashSet<>(list(value, key)));
+                            yield both;
+                        }
+                        case "minimum", "exclusiveMinimum", "minLength", "minItems" ->
+                            decimal(mine, key).max(decimal(value, key));
+                        case "maximum", "exclusiveMaximum", "maxLength", "maxItems" ->
+                            decimal(mine, key).min(decimal(value, key));
+                        case "uniqueItems" -> mine.equals(true) || value.equals(true);
+                        case "pattern" -> {
+                            List<String> all = new ArrayList<>(Patterns.of(mine));
+                            all.addAll(Patterns.of(value));
+                            yield new Patterns(all);
+                        }
+                        case "items", "propertyNames" -> Map.of("allOf", List.of(mine, value));
+                        case "additionalProperties" -> {
+                            if (mine.equals(true)) {
+                                yield value;
+                            }
+                            if (mine.equals(false) || Boolean.TRUE.equals(value)) {
+                                yield mine;
+                            }
+                            yield Boolean.FALSE.equals(value) ? value : Map.of("allOf", List.of(mine, value));
+                        }
+                        default ->
+                            throw new MalformedException("the JSON schema says '" + shortened(key)
+                                    + "' in two places that must both hold; say it once");
+                    });
+        });
+        if (!allowsNull(a) || !allowsNull(b)) {
+            merged.remove("nullable");
+        }
+        return merged;
+    }
+
+    private static boolean allowsNull(Map<String, @Nullable Object> schema) {
+        return Boolean.TRUE.equals(schema.get("nullable")) || !Keywords.constrain(schema);
+    }
+
+    /** What is referred to is read again each time, so a small schema may ask for endless work. */
+    void charge(int more) {
+        valuesRead += more;
+        if (valuesRead > MAX_VALUES) {
+            throw new MalformedException("the JSON schema is too large: more than " + MAX_VALUES
+                    + " values, with those that $ref, allOf and anyOf repeat");
+        }
+    }
+
+    /** Of a value, with all that is in it; a long text counts as several. */
+    private static int size(@Nullable Object value) {
+        return switch (value) {
+            case Map<?, ?> map ->
+                1
+                        + map.entrySet().stream()
+                                .mapToInt(entry -> size(entry.getKey()) + size(entry.getValue()))
+                                .sum();
+            case List<?> list -> 1 + list.stream().mapToInt(SchemaMerger::size).sum();
+            case Patterns(List<String> all) -> size(all);
+            case String text -> 1 + text.length() / 100;
+            case null, default -> 1;
+        };
+    }
+}

@@ -1,0 +1,96 @@
+package shoal.bridge.model.text.grammar;
+
+import static shoal.bridge.model.text.grammar.SchemaValues.count;
+import static shoal.bridge.model.text.grammar.SchemaValues.times;
+
+import java.math.BigInteger;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the GBNF of a string from a schema's patterns, format and lengths. */
+final class StringGrammar {
+
+    private static final String DATE =
+            "(\\d{4}-((0[13578]|1[02])-(0[1-9]|[12]\\d|3[01])|(0[469]|11)-(0[1-9]|[12]\\d|30)"
+                    + "|02-(0[1-9]|1\\d|2[0-8]))|(\\d\\d(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)";
+    private static final String TIME =
+            "([01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(\\.\\d{1,9})?(Z|[-+]([01]\\d|2[0-3]):[0-5]\\d)";
+    private static final String UUID = "[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
+    private static final Map<String, String> FORMATS =
+            Map.of("date", DATE, "time", TIME, "date-time", DATE + "T" + TIME, "uuid", UUID);
+
+    /** pydantic 2.12 begins a Decimal's pattern so. Some of those lack their last anchor, and would allow "12 apples". */
+    private static final String PYDANTIC_DECIMAL = "^(?!^[-+.]*$)";
+
+    private record Constraints(
+            List<String> patterns, BigInteger min, @Nullable BigInteger max, List<String> excluded) {}
+
+    private final SchemaRules rules;
+    private final RegexDerivatives derivatives = new RegexDerivatives();
+    private final Map<Constraints, String> made = new HashMap<>();
+    private final Map<String, RegexDerivatives.Term> searches = new HashMap<>();
+
+    StringGrammar(SchemaRules rules) {
+        this.rules = rules;
+    }
+
+    /** Returns the name of a rule for the strings that the schema allows, but for the excluded ones. */
+    String gbnf(Map<String, @Nullable Object> schema, Set<String> excluded) {
+        return made.computeIfAbsent(
+                constraints(schema, excluded), wanted -> rules.add("\"\\\"\" (" + content(wanted) + ") \"\\\"\""));
+    }
+
+    boolean allows(Map<String, @Nullable Object> schema, String value) {
+        Constraints wanted = constraints(schema, Set.of());
+        var length = BigInteger.valueOf(value.codePointCount(0, value.length()));
+        return length.compareTo(wanted.min) >= 0
+                && (wanted.max == null || length.compareTo(wanted.max) <= 0)
+                && derivatives.matches(term(wanted), value);
+    }
+
+    private static Constraints constraints(Map<String, @Nullable Object> schema, Set<String> excluded) {
+        List<String> patterns = new ArrayList<>();
+        if (schema.get("pattern") != null) {
+            for (String pattern : SchemaMerger.Patterns.of(schema.get("pattern"))) {
+                patterns.add(pattern.startsWith(PYDANTIC_DECIMAL) ? pattern + "$" : pattern);
+            }
+        } else if (schema.get("format") instanceof String name && FORMATS.containsKey(name)) {
+            patterns.add("^" + FORMATS.get(name) + "$");
+        }
+        BigInteger min = Objects.requireNonNullElse(count(schema, "minLength"), BigInteger.ZERO);
+        return new Constraints(patterns, min, count(schema, "maxLength"), List.copyOf(excluded));
+    }
+
+    private String content(Constraints wanted) {
+        String lengths = times(wanted.min, wanted.max);
+        if (wanted.excluded.isEmpty() && wanted.patterns.isEmpty()) {
+            return "char" + lengths;
+        }
+        if (wanted.excluded.isEmpty()
+                && wanted.patterns.size() == 1
+                && wanted.min.signum() == 0
+                && wanted.max == null) {
+            String direct = PatternGrammar.gbnf(RegexParser.parse(wanted.patterns.getFirst()));
+            if (direct != null) {
+                return direct;
+            }
+        }
+        int max = wanted.max == null
+                ? Regex.UNBOUNDED
+                : wanted.max.min(BigInteger.valueOf(GbnfParser.MAX_REPEAT)).intValue();
+        return new PatternAutomaton(derivatives, wanted.min.intValue(), max).gbnf(term(wanted), rules);
+    }
+
+    private RegexDerivatives.Term term(Constraints wanted) {
+        List<RegexDerivatives.Term> all = new ArrayList<>();
+        wanted.patterns.forEach(pattern ->
+                all.add(searches.computeIfAbsent(pattern, _ -> derivatives.search(RegexParser.parse(pattern)))));
+        wanted.excluded.forEach(name -> all.add(derivatives.allBut(name)));
+        return derivatives.and(all);
+    }
+}
