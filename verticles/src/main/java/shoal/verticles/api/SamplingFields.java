@@ -11,21 +11,15 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
-import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SamplingValues.Setting;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** How tokens are chosen, as fields of a request: OpenAI's, and by the names of llama.cpp's server what OpenAI's API lacks. */
 final class SamplingFields {
-    private static final JsonMapper JSON = JsonMapper.shared();
-
     private SamplingFields() {}
 
     /**
@@ -62,7 +56,7 @@ final class SamplingFields {
                             number(body, "xtc_threshold", Sampling.Xtc.NONE.threshold(), 0, 1)),
                     mirostat(body),
                     biases(body.path("logit_bias")),
-                    grammar(body),
+                    GrammarFields.read(body),
                     logprobs,
                     seed(body));
         } catch (IllegalArgumentException tooMuch) {
@@ -150,56 +144,6 @@ final class SamplingFields {
             }
         }
         return biases;
-    }
-
-    /** What may be generated, in GBNF; empty for anything. */
-    private static String grammar(ObjectNode body) {
-        JsonNode gbnf = body.path("grammar");
-        if (isGiven(gbnf) && !gbnf.isString()) {
-            throw ApiException.wrong("grammar", "grammar is " + kind(gbnf) + ", it must be a text in GBNF");
-        }
-        JsonNode schema = body.path("json_schema");
-        List<String> given = Stream.of(
-                        gbnf.asString(""),
-                        isGiven(schema) ? ofSchema("json_schema", schema) : "",
-                        ofFormat(body.path("response_format")))
-                .filter(grammar -> !grammar.isEmpty())
-                .toList();
-        if (given.size() > 1) {
-            throw ApiException.wrong(
-                    "grammar", "of grammar, json_schema and response_format only one can say what may be generated");
-        }
-        return given.isEmpty() ? "" : given.getFirst();
-    }
-
-    private static String ofFormat(JsonNode format) {
-        if (!isGiven(format)) {
-            return "";
-        }
-        return switch (format.path("type").asString("")) {
-            case "text" -> "";
-            case "json_object" ->
-                ofSchema(
-                        "response_format",
-                        format.has("schema")
-                                ? format.get("schema")
-                                : JSON.createObjectNode().put("type", "object"));
-            case "json_schema" ->
-                ofSchema("response_format", format.path("json_schema").path("schema"));
-            default ->
-                throw ApiException.wrong(
-                        "response_format",
-                        "response_format is " + kind(format)
-                                + ", it must be an object whose type is text, json_object or json_schema");
-        };
-    }
-
-    private static String ofSchema(String field, JsonNode schema) {
-        try {
-            return JsonSchemaGrammar.gbnf(JSON.treeToValue(schema, Object.class));
-        } catch (MalformedException wrong) {
-            throw ApiException.wrong(field, field + ": " + wrong.getMessage());
-        }
     }
 
     /** Without a seed, or with llama.cpp's -1, each request draws its own. */
