@@ -110,7 +110,10 @@ public final class OpenClProvider implements KernelProvider {
                                             .toList())));
         }
         Entry entry = entries.get(index);
-        return new DeviceKernels(
-                new OpenClDevice(calls, entry.id(), entry.info(), new ProgramCache(KernelCache.ofUser())));
+        // PoCL has a cache of its own. Asked for a binary, it compiles every kernel in a form that no launch uses.
+        KernelCache cache = calls.platformName(entry.id()).equals("Portable Computing Language")
+                ? new KernelCache(null)
+                : KernelCache.ofUser();
+        return new DeviceKernels(new OpenClDevice(calls, entry.id(), entry.info(), new ProgramCache(cache)));
     }
 }

@@ -25,7 +25,9 @@ record ProgramCache(KernelCache kept) {
             calls.releaseProgram(program);
             throw failure;
         }
-        kept.keep(name, calls.programBinary(program));
+        if (kept.directory() != null) {
+            kept.keep(name, calls.programBinary(program));
+        }
         return program;
     }
 
