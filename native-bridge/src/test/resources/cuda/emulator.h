@@ -30,22 +30,32 @@ struct Dimensions {
 
 namespace emulator {
 
+/* Switches between fibres are most of the work. GCC's own jumps save three words, and libc's all registers. */
+#ifdef __clang__
+typedef jmp_buf Place;
+#define mark_place _setjmp
+static void jump_to(Place place) { _longjmp(place, 1); }
+#else
+typedef void *Place[5];
+#define mark_place __builtin_setjmp
+__attribute__((noinline)) static void jump_to(Place place) { __builtin_longjmp(place, 1); }
+#endif
+
 enum State { RUNNABLE, AT_BARRIER, AT_WARP, DONE };
 
 struct Fibre {
-    ucontext_t begin;
-    jmp_buf at;
+    Place at;
     bool begun;
     State state;
     Dimensions item;
-    char *stack;
+    ucontext_t *begin;
 };
 
 const int MOST_ITEMS = 1024;
 const size_t STACK_BYTES = 64 << 10;
 static Fibre fibres[MOST_ITEMS];
 static Fibre *running;
-static jmp_buf scheduler;
+static Place scheduler;
 static int items;
 static unsigned turn;
 static void (*body)(void *);
@@ -58,8 +68,8 @@ static Dimensions item, group, items_of;
 
 static void wait_for(State state) {
     running->state = state;
-    if (_setjmp(running->at) == 0) {
-        _longjmp(scheduler, 1);
+    if (mark_place(running->at) == 0) {
+        jump_to(scheduler);
     }
 }
 
@@ -74,12 +84,12 @@ static void begin() {
 static void go_on(Fibre *fibre) {
     running = fibre;
     item = fibre->item;
-    if (_setjmp(scheduler) == 0) {
+    if (mark_place(scheduler) == 0) {
         if (fibre->begun) {
-            _longjmp(fibre->at, 1);
+            jump_to(fibre->at);
         }
         fibre->begun = true;
-        setcontext(&fibre->begin);
+        setcontext(fibre->begin);
     }
 }
 
@@ -106,13 +116,13 @@ static void release(int from, int to, State state) {
 static int run_group() {
     for (int i = 0; i < items; i++) {
         Fibre *fibre = &fibres[i];
-        if (!fibre->stack) {
-            fibre->stack = (char *)malloc(STACK_BYTES);
-            getcontext(&fibre->begin);
-            fibre->begin.uc_stack.ss_sp = fibre->stack;
-            fibre->begin.uc_stack.ss_size = STACK_BYTES;
-            fibre->begin.uc_link = 0;
-            makecontext(&fibre->begin, begin, 0);
+        if (!fibre->begin) {
+            fibre->begin = new ucontext_t;
+            getcontext(fibre->begin);
+            fibre->begin->uc_stack.ss_sp = malloc(STACK_BYTES);
+            fibre->begin->uc_stack.ss_size = STACK_BYTES;
+            fibre->begin->uc_link = 0;
+            makecontext(fibre->begin, begin, 0);
         }
         fibre->state = RUNNABLE;
         fibre->item.x = i % items_of.x;
