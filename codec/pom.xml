@@ -11,6 +11,7 @@
   <artifactId>shoal-codec</artifactId>
   <name>Shoal codec</name>
   <description>Formats, messages and state machines: pure logic, no I/O</description>
+  <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
     <shoal.test.forks>2</shoal.test.forks>
   </properties>

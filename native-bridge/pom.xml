@@ -11,6 +11,7 @@
   <artifactId>shoal-native-bridge</artifactId>
   <name>Shoal native bridge</name>
   <description>Kernels and models: mapped bytes in, tokens out</description>
+  <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
     <shoal.test.forks>2</shoal.test.forks>
   </properties>

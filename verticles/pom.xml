@@ -11,6 +11,7 @@
   <artifactId>shoal-verticles</artifactId>
   <name>Shoal verticles</name>
   <description>Sockets, disk, event bus and command line around the logic</description>
+  <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <dependencies>
     <dependency>
       <groupId>shoal</groupId>
