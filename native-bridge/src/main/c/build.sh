@@ -22,7 +22,7 @@ skip() {
 
 others() { # one after another, each with objects of its own
   for other in ${SHOAL_CROSS_CC:-}; do
-    CC=$other SHOAL_CROSS=yes SHOAL_CROSS_CC= sh "$here/build.sh" "$out" "$work/$(basename "$other")"
+    CC=$other SHOAL_CROSS=yes SHOAL_CROSS_CC='' sh "$here/build.sh" "$out" "$work/$(basename "$other")"
   done
 }
 
