@@ -11,6 +11,14 @@
   <name>Shoal</name>
   <description>Ordinary machines share a language model</description>
 
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+      <comments>The bundled model, Shoal Stories, is CC0-1.0.</comments>
+    </license>
+  </licenses>
+
   <modules>
     <module>codec</module>
     <module>native-bridge</module>
@@ -56,10 +64,13 @@
     <spotless.version>3.11.0</spotless.version>
 
     <!-- What the JVM needs beyond its defaults; Main asks for the same flags when it starts itself again. -->
-    <shoal.jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading</shoal.jvm.flags>
+    <shoal.jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading -XX:+UseSerialGC</shoal.jvm.flags>
 
     <!-- Test JVMs side by side; one where tests listen, wait for each other or start processes. -->
     <shoal.test.forks>1</shoal.test.forks>
+
+    <!-- The highest JIT tier of unit tests; .ci/suite.sh lowers it for those that mostly wait. -->
+    <shoal.test.tier>4</shoal.test.tier>
   </properties>
 
   <dependencyManagement>
@@ -261,7 +272,7 @@
           <version>${maven-surefire-plugin.version}</version>
           <configuration>
             <forkCount>${shoal.test.forks}</forkCount>
-            <argLine>${shoal.jvm.flags} -Xmx2g</argLine>
+            <argLine>${shoal.jvm.flags} -Xmx2g -XX:TieredStopAtLevel=${shoal.test.tier}</argLine>
             <includes>
               <include>**/*Test.java</include>
             </includes>
@@ -285,7 +296,7 @@
             </execution>
           </executions>
           <configuration>
-            <argLine>${shoal.jvm.flags} -Xmx1g</argLine>
+            <argLine>${shoal.jvm.flags} -Xmx1g -XX:TieredStopAtLevel=1</argLine>
             <includes>
               <include>**/*IT.java</include>
             </includes>

@@ -11,6 +11,7 @@
   <artifactId>shoal-bench</artifactId>
   <name>Shoal bench</name>
   <description>Microbenchmarks, races against peers, large simulations, and the tests of the house</description>
+  <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <dependencies>
     <dependency>
       <groupId>shoal</groupId>
@@ -42,6 +43,15 @@
               <version>${jmh.version}</version>
             </path>
           </annotationProcessorPaths>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-failsafe-plugin</artifactId>
+        <configuration>
+          <!-- The benches start their roles from the jar that they find on the class path. -->
+          <additionalClasspathElements>
+            <element>${maven.multiModuleProjectDirectory}/shoal.jar</element>
+          </additionalClasspathElements>
         </configuration>
       </plugin>
       <!-- JMH and the benches; they run beside shoal.jar. -->

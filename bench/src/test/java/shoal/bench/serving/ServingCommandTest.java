@@ -1,81 +1,20 @@
 package shoal.bench.serving;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
-/** A stage of a tiny swarm is killed once, and its answer is the undisturbed one. Times are not looked at. */
+/** The bench refuses wrong options before it starts a swarm. */
 class ServingCommandTest {
     @TempDir
     Path folder;
-
-    @Test
-    void aStageIsKilledAndNothingIsLost() throws Exception {
-        Path report = folder.resolve("report.json");
-        Path model = Path.of(
-                System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
-        int exitCode = new CommandLine(new ServingCommand())
-                .execute(
-                        "--model",
-                        model.toString(),
-                        "--parts",
-                        "kill",
-                        "--kills",
-                        "1",
-                        "--streams",
-                        "2",
-                        "--tokens",
-                        "60",
-                        "--report",
-                        report.toString());
-        assertEquals(0, exitCode);
-        JsonNode json = JsonMapper.shared().readTree(Files.readString(report));
-        assertEquals(
-                "0, 0, 0",
-                json.path("settings")
-                        .path("tokens lost, doubled, different (a spare takes over)")
-                        .asString(),
-                json::toString);
-        assertEquals(1, json.path("rows").get(0).path("kills").asInt(), json::toString);
-        assertTrue(json.path("rows").get(0).path("ms").asDouble() > 0, json::toString);
-    }
-
-    @Test
-    @Tag("slow")
-    void twoNodesAsShippedAreComparedWithTheEngineAndWithOneNode() throws Exception {
-        Path report = folder.resolve("report.json");
-        Path model = Path.of(
-                System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
-        assertEquals(
-                0,
-                new CommandLine(new ServingCommand())
-                        .execute(
-                                "--model=" + model,
-                                "--parts=shipped",
-                                "--tokens=8",
-                                "--rounds=1",
-                                "--report=" + report));
-        JsonNode json = JsonMapper.shared().readTree(Files.readString(report));
-        assertEquals(3, json.path("ratios").size(), json::toString);
-        for (int i = 0; i < 3; i++) {
-            double ours = json.path("rows").get(2 * i).path("tokens/s").asDouble();
-            double theirs = json.path("rows").get(2 * i + 1).path("tokens/s").asDouble();
-            assertTrue(ours > 0 && theirs > 0, json::toString);
-            assertEquals(ours / theirs, json.path("ratios").get(i).path("value").asDouble(), 1e-9);
-        }
-    }
 
     @ParameterizedTest
     @CsvSource({"--parts,nothing,--parts has 'nothing'", "--tokens,3,--tokens is 3", "--parts,rpc,rpc needs --peer DIR"

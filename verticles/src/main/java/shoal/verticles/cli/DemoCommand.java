@@ -146,7 +146,7 @@ final class DemoCommand implements Callable<Integer> {
             command.addAll(Relaunch.ownRoleFlags());
             command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true"));
             if (!computes || computesNatively()) {
-                command.add("-XX:TieredStopAtLevel=1"); // starts with less work, which six processes on two cores feel
+                command.addAll(Relaunch.SHORT_LIVED_FLAGS);
             }
             command.add("-cp");
             command.add(absoluteClassPath());

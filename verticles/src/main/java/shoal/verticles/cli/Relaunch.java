@@ -83,6 +83,17 @@ public final class Relaunch {
             "-Djdk.reflect.useNativeAccessorOnly=true",
             "-Dio.netty.jfr.enabled=false");
 
+    /**
+     * Follows {@link #FLAGS} for a role that lives for seconds beside others, as in the demo. Such a role ends before C2, or
+     * compiling ahead by the profiles in the notes, would pay.
+     */
+    static final List<String> SHORT_LIVED_FLAGS = List.of(
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-AOTReplayTraining",
+            "-Djdk.reflect.useNativeAccessorOnly=true",
+            "-Dio.netty.jfr.enabled=false");
+
     private static final List<String> LIGHT = List.of(
             "seed",
             "fetch",
@@ -131,9 +142,10 @@ public final class Relaunch {
         return List.copyOf(flags);
     }
 
-    /** Plain HTTP counts too, because it often redirects to HTTPS. {@code ./shoal} makes the same test. */
+    /** Plain HTTP counts too, because it often redirects to HTTPS, and so do possible web seeds. {@code ./shoal} makes the same test. */
     private static boolean namesWebServer(String[] args) {
-        return String.join(" ", args).contains("://");
+        String line = String.join(" ", args);
+        return line.contains("://") || line.contains("ws=") || line.contains(".torrent");
     }
 
     /** What this command is to be started with. */

@@ -78,10 +78,10 @@ final class Program implements AutoCloseable {
     Running start(String name, String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(RoleNotes.flags());
+        command.addAll(Relaunch.roleFlags(JAR));
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !DemoCommand.computesNatively();
         if (!byVectors || COMPUTING_NOTHING.contains(arguments[0])) {
-            command.add("-XX:TieredStopAtLevel=1"); // what they do in Java is over before it is compiled well
+            command.addAll(Relaunch.SHORT_LIVED_FLAGS);
         }
         command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true", "-jar", JAR.toString()));
         command.addAll(List.of(arguments));

@@ -17,6 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the script {@code shoal} does before Java runs. Its Maven and its Java only say that they were called. */
 @DisabledOnOs(OS.WINDOWS)
@@ -28,7 +30,10 @@ final class ScriptTest {
 
     @BeforeEach
     void copyTheScript() throws IOException {
-        Files.copy(Path.of(System.getProperty("shoal.repository"), "shoal"), directory.resolve("shoal"));
+        Files.createDirectory(directory.resolve(".ci"));
+        for (String script : List.of("shoal", ".ci/suite.sh")) {
+            Files.copy(Path.of(System.getProperty("shoal.repository"), script), directory.resolve(script));
+        }
         jar = Files.createFile(directory.resolve("shoal.jar"));
         program("bin/mvn", "echo built");
         program("bin/java", "[ \"$3\" = --version ] && echo \"in $LC_ALL\"");
@@ -48,12 +53,27 @@ final class ScriptTest {
 
     /** The suite makes a new jar, and the notes of the one before are of no use to it. */
     @Test
-    void takesNotesAfterTheTests() throws Exception {
+    void takesNotesBeforeTheEndToEndTests() throws Exception {
         program("bin/java", "for word; do [ \"$word\" = rehearse ] && touch \"${0%/*}/rehearsed\"; done");
-        assertEquals("built\n", run("C.UTF-8", "test", 0));
-        assertTrue(Files.exists(directory.resolve("bin/rehearsed")));
-        program("bin/mvn", "exit 3");
-        assertEquals("", run("C.UTF-8", "test", 3));
+        program("bin/mvn", "case $* in *failsafe:*) [ -f \"${0%/*}/rehearsed\" ] ;; esac");
+        String said = run("C.UTF-8", "test", 0);
+        assertTrue(said.contains("end-to-end passed"), said);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "format,spotless:check,false",
+        "build,package,false",
+        "compute,=shoal/codec,true",
+        "network,tier=1,true",
+        "end-to-end,failsafe:verify,true"
+    })
+    void anyLaneFailsTheSuiteAndABrokenBuildRunsNoTests(String lane, String argument, boolean testsRun)
+            throws Exception {
+        program("bin/mvn", "case $* in *" + argument + "*) echo the reason; exit 3 ;; esac");
+        String said = run("C.UTF-8", "test", 1);
+        assertTrue(said.contains("the reason\n" + lane + " FAILED"), said);
+        assertEquals(testsRun, Files.exists(directory.resolve("target/suite/compute.log")), said);
     }
 
     @Test
@@ -92,7 +112,10 @@ final class ScriptTest {
                     Files.writeString(directory.resolve(name), "# fetch\n"), Files.getLastModifiedTime(jar));
         }
         assertEquals("shoal.args\n", run("C.UTF-8", "fetch model.gguf", 0));
-        assertEquals("shoal.args\nshoal-web.args\n", run("C.UTF-8", "fetch https://localhost/model.gguf", 0));
+        for (String source :
+                List.of("https://localhost/model.gguf", "magnet:?ws=https%3A%2F%2Flocalhost", "model.torrent")) {
+            assertEquals("shoal.args\nshoal-web.args\n", run("C.UTF-8", "fetch " + source, 0));
+        }
     }
 
     private void program(String name, String body) throws IOException {

@@ -38,7 +38,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Real processes, killed in the middle of a transfer, or interrupted while they write. */
 @Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class KilledTransferTest {
+class KilledTransferIT {
     private static final int SIZE = 12 * 1024 * 1024 + 5;
     private static final String RATE = "3000000";
 
@@ -291,16 +291,13 @@ class KilledTransferTest {
     private Process shoal(String... arguments) throws IOException {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(Relaunch.FLAGS);
-        String classes = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+        command.addAll(Relaunch.flags(Program.JAR, arguments));
         command.addAll(List.of(
                 "-Xmx256m",
-                "-XX:TieredStopAtLevel=1",
                 "-Dshoal.relaunched=true",
                 "-Djava.io.tmpdir=" + Files.createDirectories(directory.resolve("temporary")),
-                "-cp",
-                classes,
-                Main.class.getName()));
+                "-jar",
+                Program.JAR.toString()));
         command.addAll(List.of(arguments));
         Path errors = directory.resolve("errors" + processes.size());
         var builder = new ProcessBuilder(command);

@@ -1,0 +1,72 @@
+# The schedule of ./shoal test, which sources this file for run_suite and lends it home, need_maven and take_notes.
+# shellcheck shell=bash
+
+logs=${home:?}/target/suite
+lanes=()
+house_tests=HouseTest,PagesTest
+# These need the optimising compiler and have no peer to wait for. Every other unit test runs in the network lane.
+compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test,shoal/bench/**/*Test,StageAllocationTest'
+
+# lane NAME NICENESS ARGUMENTS…: runs Maven in the background, with its output in a log of its own.
+lane() {
+  local name=$1 niceness=$2
+  shift 2
+  set -m # The lane gets a process group, so that stop_lanes reaches the JVMs that it starts.
+  (
+    began=$SECONDS verdict=passed
+    nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
+    report=$(grep -aE 'ERROR[^ ]*\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
+    [ $verdict = passed ] || report=$(tail -n 300 "$logs/$name.log")
+    printf '%s%s %s in %d s (target/suite/%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$name"
+    [ $verdict = passed ]
+  ) </dev/null &
+  set +m
+  lanes+=($!)
+}
+
+await_lanes() { # fails if any lane did
+  local one status=0
+  for one in "${lanes[@]}"; do
+    wait "$one" || status=1
+  done
+  lanes=()
+  return $status
+}
+
+stop_lanes() {
+  local one
+  for one in ${lanes[@]+"${lanes[@]}"}; do
+    kill -- "-$one" 2>/dev/null
+  done
+}
+
+summarise() { # writes the seconds of each test class, slowest first, and names the classes that skipped a test
+  sed -nE 's/.*Time elapsed: ([0-9.]+) s.* -- in shoal\.(.*)/\1 \2/p' "$logs"/*.log | LC_ALL=C sort -rn >"$logs/times.txt"
+  sed -nE 's/.*Skipped: ([1-9][0-9]*),.* -- in shoal\.(.*)/skipped: \1 in \2/p' "$logs"/*.log
+  printf 'The suite %s in %d min %d s. target/suite/times.txt has the time of each class.\n' "$1" $((SECONDS / 60)) $((SECONDS % 60))
+}
+
+run_suite() { # MAVEN_OPTION…
+  need_maven
+  cd "$home" || exit
+  rm -rf "$logs" ./*/target/{surefire,failsafe}-reports
+  mkdir -p "$logs"
+  trap stop_lanes EXIT
+  export no_proxy=localhost,127.0.0.1,::1,${no_proxy:-${NO_PROXY:-}} # A proxy cannot reach the servers of the tests.
+
+  echo "First: format, compilation, static analysis and the house rules."
+  lane format 0 spotless:check
+  lane build 0 -Pchecks -Dspotless.check.skip -Dtest=$house_tests package
+  await_lanes || exit
+
+  # Tests with heartbeats and timeouts get the processors first, and those that only compute fill the gaps.
+  # jar:jar finds each jar up to date; it lets the modules resolve each other without a second build.
+  echo "Then, side by side: compute, network and end-to-end tests."
+  local elsewhere=,$house_tests,$compute_tests
+  lane compute 19 "$@" -pl '!.' -Dtest="$compute_tests" jar:jar surefire:test
+  lane network 0 "$@" -pl '!.' -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 jar:jar surefire:test
+  (take_notes) # in a subshell, where it waits for its own jobs only
+  lane end-to-end 5 "$@" -pl '!.' jar:jar failsafe:integration-test failsafe:verify
+  await_lanes || { summarise FAILED; exit 1; }
+  summarise passed
+}
