@@ -101,6 +101,10 @@ final class ApiIT {
         JsonNode whole = post("/completions", ask + "}", 200);
         assertEquals(alone, text(whole));
         assertEquals(
+                alone,
+                text(post("/completions", ask.replace("\"temperature\":0", "\"seed\":7}"), 200)),
+                "the file recommends a temperature of 0");
+        assertEquals(
                 "length", whole.path("choices").get(0).path("finish_reason").asString());
         assertEquals(40, whole.path("usage").path("completion_tokens").asInt());
         assertEquals(2, whole.path("shoal").path("stages").size(), whole::toString);
@@ -418,6 +422,7 @@ final class ApiIT {
                 new MetadataValue.Text(
                         "{{ bos_token }}{% for m in messages %}[{{ m.role }}]{{ m.content }}\n{% endfor %}"
                                 + "{% if add_generation_prompt %}[assistant]{% endif %}"));
+        metadata.put("general.sampling.temp", new MetadataValue.Float32(0));
         GgufWriter.Written written = GgufWriter.write(metadata, gguf.tensors());
         Path model = directory.resolve("stories.gguf");
         Files.write(model, written.header());
