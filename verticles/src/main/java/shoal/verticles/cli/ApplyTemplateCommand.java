@@ -69,10 +69,10 @@ final class ApplyTemplateCommand implements Callable<Integer> {
     private boolean json;
 
     @Option(
-            names = "--raw",
-            description = "Pass the messages on unchanged, as transformers does. Without this they are first brought"
-                    + " into the form that the template reads, as in chat and the API.")
-    private boolean raw;
+            names = "--adapt",
+            description = "First bring the messages into the form that the template reads, as chat and the API do."
+                    + " Without this they reach it unchanged, as in transformers.")
+    private boolean adapt;
 
     @Override
     public Integer call() throws IOException {
@@ -96,7 +96,7 @@ final class ApplyTemplateCommand implements Callable<Integer> {
         try {
             ChatTemplate template = template(source);
             warnOfUnknownNames(template, variables, list);
-            List<?> adapted = raw ? list : template.adapt(list, (List<?>) tools, variables);
+            List<?> adapted = adapt ? template.adapt(list, (List<?>) tools, variables) : list;
             prompt = template.render(adapted, (List<?>) tools, Boolean.TRUE.equals(generates), variables, now);
         } catch (TemplateException failure) {
             throw LocalModel.inFile(source, failure);

@@ -164,10 +164,10 @@ class ChatCommandTest {
                 given.resolve("keys.json"),
                 "{\"messages\":[{\"role\":\"developer\",\"content\":null,\"contnet\":1}],\r\n\"tool\":[]}",
                 StandardCharsets.UTF_16);
-        run("", command.split(" "));
+        run("", (command + " --adapt").split(" "));
         assertEquals("system: \n", out);
         assertTrue(err.contains("does not know: 'contnet', 'tool'."), err);
-        run("", (command + " --raw").split(" "));
+        run("", command.split(" "));
         assertEquals("developer: None\n", out);
 
         Files.writeString(given.resolve("keys.json"), "{\"messages\":[{\"role\":\"User\"}]}");
