@@ -122,6 +122,7 @@ class LastNodeTest {
                 .storeDirectory(directory.resolve(role.text()))
                 .set("quic.port=0")
                 .set("cluster.name=last-node")
+                .set("cluster.port=15701") // The end-to-end tests run beside this one, from 5701 on.
                 .set("cluster.secretFile=" + secret)
                 .set("cluster.drainSeconds=0")
                 .set("compute.device=cpu")
