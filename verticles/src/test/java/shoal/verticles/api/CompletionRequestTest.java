@@ -124,7 +124,7 @@ final class CompletionRequestTest {
         "grammar":"a","json_schema":{} | grammar             | only one can say
         "json_schema":{"not":{}}     | json_schema           | json_schema: the JSON schema's 'not' can't be kept to
         "response_format":"json"     | response_format       | response_format is "json", it must be an object
-        "response_format":{"type":"json_schema"} | response_format | response_format: the JSON schema
+        "response_format":{"type":"json_schema"} | response_format | response_format has no schema
         "logit_bias":[[5,1]]         | logit_bias            | it must be an object from token ids
         "logit_bias":{"5":200}       | logit_bias            | logit_bias of token 5 is 200, allowed are -100..100
         "logit_bias":{"the":1}       | logit_bias            | 'the', which is no token id

@@ -176,6 +176,23 @@ class WebServersTest {
         assertTrue(server.requests.contains(new LocalHub.Request("/files/m.gguf", "", "Bearer t")));
     }
 
+    @Test
+    void leavesAWebSeedAloneThatAsksForAPause() {
+        server.fault = exchange -> LocalHub.status(exchange, 429, "Retry-After", "3600");
+        String[] arguments = {
+            "fetch",
+            "0".repeat(64),
+            "--web-seed",
+            server.endpoint(),
+            "--stall-seconds",
+            "2",
+            "--out",
+            directory.toString()
+        };
+        assertEquals(Main.EXIT_FAILURE, Main.run(arguments));
+        assertTrue(server.requests.size() <= 1, server.requests::toString);
+    }
+
     private void assertFetched(String folder, String... arguments) throws IOException {
         Path out = directory.resolve(folder);
         assertEquals(
