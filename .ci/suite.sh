@@ -5,7 +5,8 @@ logs=${home:?}/target/suite
 lanes=()
 house_tests=HouseTest,PagesTest
 # These need the optimising compiler and have no peer to wait for. Every other unit test runs in the network lane.
-compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test,shoal/bench/**/*Test,StageAllocationTest'
+compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test'
+bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 
 # lane NAME NICENESS ARGUMENTS…: runs Maven in the background, with its output in a log of its own.
 lane() {
@@ -15,7 +16,7 @@ lane() {
   (
     began=$SECONDS verdict=passed
     nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
-    report=$(grep -aE 'ERROR[^ ]*\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
+    report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
     [ $verdict = passed ] || report=$(tail -n 300 "$logs/$name.log")
     printf '%s%s %s in %d s (target/suite/%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$name"
     [ $verdict = passed ]
@@ -55,15 +56,19 @@ run_suite() { # MAVEN_OPTION…
   export no_proxy=localhost,127.0.0.1,::1,${no_proxy:-${NO_PROXY:-}} # A proxy cannot reach the servers of the tests.
 
   echo "First: format, compilation, static analysis and the house rules."
-  lane format 0 spotless:check
-  lane build 0 -Pchecks -Dspotless.check.skip -Dtest=$house_tests package
+  lane format 5 spotless:check
+  lane rules 0 -Pchecks -Dspotless.check.skip -Dmaven.antrun.skip -Dtest=$house_tests test
+  sh native-bridge/src/main/c/build.sh native-bridge/target/{classes/native,c} # Maven would compile nothing else meanwhile.
+  await_lanes || exit
+  lane jars 0 -Dmaven.main.skip -Dmaven.test.skip package
   await_lanes || exit
 
   # Tests with heartbeats and timeouts get the processors first, and those that only compute fill the gaps.
   # jar:jar finds each jar up to date; it lets the modules resolve each other without a second build.
-  echo "Then, side by side: compute, network and end-to-end tests."
-  local elsewhere=,$house_tests,$compute_tests
+  echo "Then, side by side: compute, bench, network and end-to-end tests."
+  local elsewhere=,$house_tests,$compute_tests,$bench_tests
   lane compute 19 "$@" -pl '!.' -Dtest="$compute_tests" jar:jar surefire:test
+  lane bench 19 "$@" -pl '!.' -Dtest="$bench_tests" jar:jar surefire:test
   lane network 0 "$@" -pl '!.' -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 jar:jar surefire:test
   (take_notes) # in a subshell, where it waits for its own jobs only
   lane end-to-end 5 "$@" -pl '!.' jar:jar failsafe:integration-test failsafe:verify

@@ -63,7 +63,8 @@ final class ScriptTest {
     @ParameterizedTest
     @CsvSource({
         "format,spotless:check,false",
-        "build,package,false",
+        "rules,-Pchecks,false",
+        "jars,package,false",
         "compute,=shoal/codec,true",
         "network,tier=1,true",
         "end-to-end,failsafe:verify,true"

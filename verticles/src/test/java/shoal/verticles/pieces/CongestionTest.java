@@ -10,7 +10,7 @@ import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,7 +24,7 @@ import shoal.verticles.path.UdpPath;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Prints the table of docs/NETWORK.md. The path is slow, so that it decides and not the processor. */
-@EnabledIfSystemProperty(named = "shoal.full", matches = "true")
+@Tag("slow")
 class CongestionTest {
     private static final int BYTES_PER_SECOND = 1_000_000;
     private static final int SIZE = 6_000_000;
