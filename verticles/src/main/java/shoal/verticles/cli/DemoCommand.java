@@ -143,11 +143,9 @@ final class DemoCommand implements Callable<Integer> {
         public List<String> command(boolean computes) {
             var command = new ArrayList<String>();
             command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-            command.addAll(Relaunch.ownRoleFlags());
+            boolean byVectors = computes && !computesNatively();
+            command.addAll(byVectors ? Relaunch.ownRoleFlags() : Relaunch.shortLivedFlags(Relaunch.jar()));
             command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true"));
-            if (!computes || computesNatively()) {
-                command.addAll(Relaunch.SHORT_LIVED_FLAGS);
-            }
             command.add("-cp");
             command.add(absoluteClassPath());
             command.add(Main.class.getName());

@@ -32,6 +32,9 @@ final class RehearseRolesCommand implements Callable<Integer> {
     private static final Duration POLL = Duration.ofMillis(200);
     private static final int ANSWERS = 4;
 
+    @CommandLine.Option(names = "--short-lived", description = "Start the JVM as the demo starts its roles.")
+    private boolean shortLived; // Relaunch acts on it.
+
     private final List<RoleProcess> started = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
 

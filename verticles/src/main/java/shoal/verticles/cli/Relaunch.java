@@ -87,7 +87,7 @@ public final class Relaunch {
      * Follows {@link #FLAGS} for a role that lives for seconds beside others, as in the demo. Such a role ends before C2, or
      * compiling ahead by the profiles in the notes, would pay.
      */
-    static final List<String> SHORT_LIVED_FLAGS = List.of(
+    private static final List<String> SHORT_LIVED_FLAGS = List.of(
             "-XX:TieredStopAtLevel=1",
             "-XX:+UnlockDiagnosticVMOptions",
             "-XX:-AOTReplayTraining",
@@ -116,6 +116,9 @@ public final class Relaunch {
 
     /** The same of {@code rehearse-roles}. */
     static final String ROLE_NOTES = "shoal-roles.aot";
+
+    /** The same of {@code rehearse-roles --short-lived}. Notes fit only a JVM with the same modules. */
+    static final String SHORT_LIVED_NOTES = "shoal-demo.aot";
 
     /** The transport's native libraries, unpacked by the build. */
     static final String LIBRARIES = ".shoal/native";
@@ -150,6 +153,9 @@ public final class Relaunch {
 
     /** What this command is to be started with. */
     static List<String> flags(Path jar, String[] args) {
+        if (List.of(args).equals(List.of("rehearse-roles", "--short-lived"))) {
+            return shortLivedFlags(jar);
+        }
         if (!light().contains(args.length == 0 ? "--help" : args[0])) {
             return roleFlags(jar);
         }
@@ -188,6 +194,16 @@ public final class Relaunch {
     /** {@link #FLAGS} for a process that runs this jar. */
     public static List<String> roleFlags(Path jar) {
         return withNotes(FLAGS, jar, ROLE_NOTES);
+    }
+
+    /**
+     * For a short-lived role that needs no vector kernels. It goes without the vector module: an incubator module keeps the JVM from
+     * linking classes ahead of time, which costs a quarter of a role's start.
+     */
+    static List<String> shortLivedFlags(@Nullable Path jar) {
+        var flags = new ArrayList<>(FLAGS.subList(1, FLAGS.size()));
+        flags.addAll(SHORT_LIVED_FLAGS);
+        return jar == null ? flags : withNotes(flags, jar, SHORT_LIVED_NOTES);
     }
 
     /** {@link #roleFlags} for a process that runs what this one does. */

@@ -31,6 +31,7 @@ final class StartFiles {
                 Relaunch.LIBRARIES,
                 Relaunch.MOVER_NOTES,
                 Relaunch.ROLE_NOTES,
+                Relaunch.SHORT_LIVED_NOTES,
                 ROLE_ARGUMENTS,
                 WEB_ARGUMENTS,
                 MOVER_ARGUMENTS)) {

@@ -78,12 +78,12 @@ final class Program implements AutoCloseable {
     Running start(String name, String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(Relaunch.roleFlags(JAR));
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !DemoCommand.computesNatively();
-        if (!byVectors || COMPUTING_NOTHING.contains(arguments[0])) {
-            command.addAll(Relaunch.SHORT_LIVED_FLAGS);
-        }
-        command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true", "-jar", JAR.toString()));
+        command.addAll(
+                byVectors && !COMPUTING_NOTHING.contains(arguments[0])
+                        ? Relaunch.roleFlags(JAR)
+                        : Relaunch.shortLivedFlags(JAR));
+        command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
         command.addAll(List.of(arguments));
         return launch(name, command);
     }
