@@ -2,12 +2,13 @@
  * Stands in for libnvrtc.so: compiles kernels for the CPU, behind emulator.h. What it gives as PTX is the path of a library that has, for
  * each kernel, a function launch_<name>. $SHOAL_STAND_IN is the directory to work in, where emulator.h lies.
  */
-#include <regex>
 #include <fstream>
 #include <sstream>
 #include <string>
 #include <stdlib.h>
 #include <string.h>
+#include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 struct Program {
@@ -23,6 +24,13 @@ static std::string read(const std::string &path) {
     text << in.rdbuf();
     return text.str();
 }
+
+/* Test JVMs run side by side and share the directory. */
+struct Lock {
+    FILE *file;
+    explicit Lock(const std::string &path) : file(fopen(path.c_str(), "we")) { flock(fileno(file), LOCK_EX); }
+    ~Lock() { fclose(file); }
+};
 
 extern "C" {
 
@@ -57,6 +65,7 @@ int nvrtcCompileProgram(Program *program, int count, const char *const *options)
     }
     std::string directory = getenv("SHOAL_STAND_IN");
     std::string base = directory + "/" + program->name + std::to_string(std::hash<std::string>()(program->source));
+    Lock lock(base + ".lock");
     struct stat there;
     program->result = base + ".so";
     if (stat(program->result.c_str(), &there) == 0) {
@@ -64,15 +73,21 @@ int nvrtcCompileProgram(Program *program, int count, const char *const *options)
     }
     std::ofstream(base + ".cpp") << "#include \"" << directory << "/emulator.h\"\n" << program->source;
     std::string compiler = "c++ -std=c++17 -w -fPIC -ffp-contract=off ";
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("fma")) {
+        compiler += "-mfma -mf16c "; // Without them, each product and each half is a call into a library.
+    }
+#endif
     if (system((compiler + "-E -P " + base + ".cpp -o " + base + ".i 2>" + base + ".log").c_str()) != 0) {
         program->log = read(base + ".log");
         return 6;
     }
     std::string text = read(base + ".i");
-    std::regex kernel("extern \"C\" __attribute__\\(\\(used\\)\\) void ([a-z0-9_]+)\\(");
+    std::string kernel = "extern \"C\" __attribute__((used)) void ";
     std::ofstream more(base + ".cpp", std::ios::app);
-    for (std::sregex_iterator at(text.begin(), text.end(), kernel), end; at != end; ++at) {
-        std::string name = (*at)[1];
+    for (size_t at = text.find(kernel); at != std::string::npos; at = text.find(kernel, at)) {
+        at += kernel.size();
+        std::string name = text.substr(at, text.find('(', at) - at);
         more << "\nextern \"C\" int launch_" << name
              << "(unsigned groups0, unsigned groups1, unsigned items0, unsigned items1, void **parameters) {\n    return "
                 "emulator::launch("

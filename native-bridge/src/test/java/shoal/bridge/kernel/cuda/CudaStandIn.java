@@ -4,8 +4,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.List;
@@ -58,9 +60,13 @@ public final class CudaStandIn {
     /** Kernels on the stand-in; the caller closes them. What was compiled is kept in target until its source changes. */
     public static DeviceKernels open() throws Exception {
         Path directory = Path.of("target", "cuda-stand-in", version()).toAbsolutePath();
-        if (!Files.exists(directory.resolve("libnvrtc.so.13"))) {
-            Files.createDirectories(directory);
-            make(directory);
+        Path lock = Files.createDirectories(directory).resolve("lock");
+        // Another test JVM may be making the same libraries.
+        try (var channel = FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+                var _ = channel.lock()) {
+            if (!Files.exists(directory.resolve("libnvrtc.so.13"))) {
+                make(directory);
+            }
         }
         return open(directory);
     }
