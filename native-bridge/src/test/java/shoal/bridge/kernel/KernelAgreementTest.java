@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -497,8 +498,9 @@ class KernelAgreementTest {
         byte[] bytes = new byte[(int) type.sizeBytes(values)];
         random.nextBytes(bytes);
         MemorySegment segment = arena.allocate(bytes.length).copyFrom(MemorySegment.ofArray(bytes));
+        var scales = new SplittableRandom(random.nextLong()); // Its normal numbers need no logarithm and no lock.
         for (long at = 0; at < bytes.length; at += type.blockBytes()) {
-            float scale = (float) random.nextGaussian() * 0.1f;
+            float scale = (float) scales.nextGaussian() * 0.1f;
             short half = Float.floatToFloat16(scale);
             switch (type) {
                 case F32 -> segment.set(ValueLayout.JAVA_FLOAT_UNALIGNED, at, scale);

@@ -39,7 +39,9 @@ public sealed interface Dequantizer {
             java.util.Arrays.fill(lanes, 0, SumOrder.LANES, 0f);
             for (int c = 0; c < columns; c++) {
                 int lane = c % SumOrder.LANES;
-                float weight = value(bytes, offset + (long) c * size);
+                long at = offset + (long) c * size;
+                // The JIT inlines a call of at most two types, and there are three.
+                float weight = this instanceof PlainTypes.F32 f32 ? f32.value(bytes, at) : value(bytes, at);
                 lanes[lane] = Math.fma(weight, x.values()[token * columns + c], lanes[lane]);
             }
             return SumOrder.tree(lanes, 0);
