@@ -313,8 +313,12 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
             } else if (done.succeeded() || again) {
                 heal();
             } else {
-                troubled(String.valueOf(done.cause().getMessage()));
-                if (interrupted != null && done.cause() instanceof PlacementPlanner.NoPlacementException) {
+                String reason = String.valueOf(done.cause().getMessage());
+                // A node's refusal comes as text. When it comes again, the planner has found no other node.
+                boolean lacksMemory = done.cause() instanceof PlacementPlanner.NoPlacementException
+                        || reason.equals(trouble) && reason.contains("compute.memoryBytes");
+                troubled(reason);
+                if (interrupted != null && lacksMemory) {
                     tellWaiting(
                             "the swarm waits for a node to join: those that are left cannot hold the model. Start a node.");
                 }

@@ -95,6 +95,10 @@ class LastNodeTest {
             log.awaitLine(WAITS + ".*");
             assertEquals(429, complete(true).statusCode());
 
+            RoleProcess small = start(Role.NODE, plain, "compute.memoryBytes=6000000");
+            skipTo(stream, "cannot hold the model");
+            end(small);
+
             start(Role.NODE, plain);
             assertEquals(3, answer.get().tokens().size());
             skipTo(stream, "\"finish_reason\":\"length\"");
