@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.BaseLibrary;
@@ -148,7 +149,7 @@ public final class Relaunch {
     /** Plain HTTP counts too, because it often redirects to HTTPS, and so do possible web seeds. {@code ./shoal} makes the same test. */
     private static boolean namesWebServer(String[] args) {
         String line = String.join(" ", args);
-        return line.contains("://") || line.contains("ws=") || line.contains(".torrent");
+        return line.contains("://") || line.toLowerCase(Locale.ROOT).contains("ws=") || line.contains(".torrent");
     }
 
     /** What this command is to be started with. */
