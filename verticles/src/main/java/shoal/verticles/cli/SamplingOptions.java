@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Model.CommandSpec;
@@ -212,6 +213,9 @@ final class SamplingOptions {
 
         private static String ofSchema(String schema) throws IOException {
             String text = schema.startsWith("@") ? TextFile.read(Home.path(schema.substring(1))) : schema;
+            if (text.isBlank()) {
+                throw new MalformedException("the JSON schema is empty; {} allows any JSON");
+            }
             Object parsed;
             try {
                 parsed = JsonMapper.shared().treeToValue(JsonText.parse(text), Object.class);
@@ -220,7 +224,13 @@ final class SamplingOptions {
             } catch (MalformedException repeatedKey) {
                 throw new MalformedException("in the JSON schema, " + repeatedKey.getMessage(), repeatedKey);
             }
-            return JsonSchemaGrammar.gbnf(parsed);
+            var unknown = new TreeSet<String>();
+            String gbnf = JsonSchemaGrammar.gbnf(parsed, unknown::add);
+            if (!unknown.isEmpty()) {
+                System.err.println(Main.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
+                        + String.join("', '", unknown) + "'. Check their spelling."));
+            }
+            return gbnf;
         }
     }
 

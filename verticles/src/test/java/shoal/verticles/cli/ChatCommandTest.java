@@ -174,6 +174,15 @@ class ChatCommandTest {
         run("", command.split(" "));
         assertTrue(err.contains("unusual roles: 'User'."), err);
 
+        run(
+                "",
+                "generate",
+                "--model",
+                "G/model.gguf",
+                "--prompt=x",
+                "--json-schema={\"const\":1,\"maxLenght\":3,\"title\":\"t\"}");
+        assertTrue(err.contains("change nothing: 'maxLenght'."), err);
+
         Files.writeString(given.resolve("keys.json"), "{\"messages\":[],\"messages\":[]}");
         for (String reader : List.of(command, "generate --model G/model.gguf --prompt x --json-schema=@G/keys.json")) {
             run("", reader.split(" "));
@@ -423,6 +432,7 @@ class ChatCommandTest {
                 new String[] {"--grammar", "", "the grammar is empty"},
                 new String[] {"--logit-bias", "9999=1", "token 9999, but the vocabulary has 1024 tokens"},
                 new String[] {"--logprobs", "2", "--logprobs needs --json"},
+                new String[] {"--json-schema", " ", "the JSON schema is empty"},
                 new String[] {"--json-schema", "{", "the JSON schema is no JSON"},
                 new String[] {"--json-schema", "{\"not\":{}}", "'not' can't be kept to by a grammar"},
                 new String[] {"--dry-sequence-breaker", "", "a DRY sequence breaker is empty"},

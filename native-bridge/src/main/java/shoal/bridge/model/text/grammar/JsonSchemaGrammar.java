@@ -11,6 +11,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
@@ -28,16 +29,24 @@ public final class JsonSchemaGrammar {
     /** A schema gets its rule before its body is made, since a reference may lead back to it. */
     private final IdentityHashMap<Object, String> named = new IdentityHashMap<>();
 
+    private final Consumer<String> unknownKeys;
     private int depth;
 
-    private JsonSchemaGrammar() {}
+    private JsonSchemaGrammar(Consumer<String> unknownKeys) {
+        this.unknownKeys = unknownKeys;
+    }
 
     /**
      * The grammar in GBNF. @param schema as a JSON reader gives it: maps with texts as keys, lists, texts, numbers, truth values, nulls
      * @throws MalformedException naming what is no schema, or can't be kept to
      */
     public static String gbnf(@Nullable Object schema) {
-        var made = new JsonSchemaGrammar();
+        return gbnf(schema, _ -> {});
+    }
+
+    /** @param unknownKeys is told of each keyword that was ignored and may be a typo, perhaps several times */
+    public static String gbnf(@Nullable Object schema, Consumer<String> unknownKeys) {
+        var made = new JsonSchemaGrammar(unknownKeys);
         return made.rules.gbnf(made.visit(SchemaDocument.read(schema)));
     }
 
@@ -73,6 +82,7 @@ public final class JsonSchemaGrammar {
 
     private String alternatives(Map<String, @Nullable Object> schema) {
         Keywords.refuseUnsupported(schema);
+        schema.keySet().stream().filter(Keywords::isUnknown).forEach(unknownKeys);
         if (Boolean.TRUE.equals(schema.get("nullable"))) { // OpenAPI 3.0 has no type "null".
             return alternatives(without(schema, "nullable")) + " | null";
         }

@@ -72,6 +72,10 @@ final class Keywords {
         return OF_ANY_TYPE.contains(key) || REFUSED.contains(key) || typeOf(key) != null;
     }
 
+    static boolean isUnknown(String key) {
+        return !isConstraint(key) && !NOTES.contains(key) && !key.startsWith("x-");
+    }
+
     static boolean constrain(Map<String, @Nullable Object> schema) {
         return schema.keySet().stream().anyMatch(Keywords::isConstraint);
     }
@@ -84,7 +88,7 @@ final class Keywords {
             }
         }
         for (String key : schema.keySet()) {
-            if (!NOTES.contains(key) && !key.startsWith("x-")) {
+            if (isUnknown(key)) {
                 throw new MalformedException("the JSON schema has '" + shortened(key) + "', which is not known");
             }
         }
