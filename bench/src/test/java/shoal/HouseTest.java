@@ -90,6 +90,7 @@ class HouseTest {
         may("bridge.model.arch", "bridge.model", "bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.model.text", "bridge.model.text.jinja", "codec.base", "codec.gguf");
         may("bridge.model.text.jinja");
+        may("bridge.model.text.reply");
         may("bridge.model.text.grammar", "bridge.model.text", "codec.base");
         may("bridge.model.sampling", "bridge.kernel", "bridge.model.text", "bridge.model.text.grammar", "codec.wire");
         may(
@@ -195,7 +196,9 @@ class HouseTest {
                 "bridge.model.text",
                 "bridge.model.text.grammar");
 
-        may("verticles.api", "bridge.model.text", "bridge.model.text.grammar", "codec.dht");
+        may("verticles.bus", "bridge.model.text.reply");
+        may("verticles.coordinator", "bridge.model.text.reply");
+        may("verticles.api", "bridge.model.text.reply", "bridge.model.text", "bridge.model.text.grammar", "codec.dht");
 
         // What puts processes together.
         may("verticles.launcher", VERTICLES.toArray(String[]::new));

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Channels;
+import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -21,7 +22,6 @@ final class Answer {
     private final boolean logProbabilities;
     private final long createdSeconds;
     private final Local.GenerationAccepted accepted;
-    private final Channels channels = new Channels();
     private final StringBuilder text = new StringBuilder();
     private final StringBuilder thoughts = new StringBuilder();
     private final ArrayNode tokens = JSON.createArrayNode();
@@ -49,7 +49,7 @@ final class Answer {
 
     /** A chunk for a token; null while its text is held back and nothing else is to be told. */
     @Nullable ObjectNode chunk(Local.GenerationNews.Piece piece) {
-        Channels.Words words = words(piece.text());
+        Channels.Words words = words(piece.events());
         if (words.isEmpty() && !logProbabilities) {
             return null;
         }
@@ -68,7 +68,7 @@ final class Answer {
     ObjectNode closing(Local.GenerationNews.Ended ended) {
         ObjectNode chunk = base(chat ? "chat.completion.chunk" : "text_completion");
         ObjectNode choice = choice(chunk, reason(ended));
-        say(choice, last(ended));
+        say(choice, words(ended.events()));
         putRun(chunk, ended);
         return chunk;
     }
@@ -98,21 +98,23 @@ final class Answer {
         }
     }
 
-    /** Of a text to go on with all is the answer. */
-    private Channels.Words words(String piece) {
-        return chat ? channels.next(piece) : new Channels.Words(piece, "");
-    }
-
-    private Channels.Words last(Local.GenerationNews.Ended ended) {
-        Channels.Words words = words(ended.text());
-        Channels.Words held = channels.end();
-        return new Channels.Words(words.answer() + held.answer(), words.thought() + held.thought());
+    private static Channels.Words words(List<ReplyEvent> events) {
+        var text = new StringBuilder();
+        var thought = new StringBuilder();
+        for (ReplyEvent event : events) {
+            if (event instanceof ReplyEvent.Text(String more)) {
+                text.append(more);
+            } else if (event instanceof ReplyEvent.Thought(String more)) {
+                thought.append(more);
+            }
+        }
+        return new Channels.Words(text.toString(), thought.toString());
     }
 
     // ------------------------------------------------------------------------------------------- as a whole
 
     void add(Local.GenerationNews.Piece piece) {
-        keep(words(piece.text()));
+        keep(words(piece.events()));
         if (logProbabilities) {
             addLogProbability(tokens, piece);
         }
@@ -124,7 +126,7 @@ final class Answer {
     }
 
     ObjectNode whole(Local.GenerationNews.Ended ended) {
-        keep(last(ended));
+        keep(words(ended.events()));
         ObjectNode answer = base(chat ? "chat.completion" : "text_completion");
         ObjectNode choice = choice(answer, reason(ended));
         if (chat) {

@@ -253,12 +253,17 @@ public final class ApiVerticle extends VerticleBase {
                 wanted.chosen(),
                 wanted.stop(),
                 wanted.logProbabilities(),
+                false,
                 user(request),
                 wanted.form(created));
         bus.ask(Addresses.START_GENERATION, start, Local.class)
                 .onSuccess(reply -> {
                     if (reply instanceof Local.GenerationNews.Broken refusal) {
                         run.refused(refusal);
+                    } else if (reply instanceof Local.PromptTooLong tooLong) {
+                        run.end();
+                        request.fail(ApiException.refused(
+                                "the context length is " + tooLong.contextLength() + "; shorten the prompt"));
                     } else {
                         run.accepted((Local.GenerationAccepted) reply);
                         run.waits(waitingReason);

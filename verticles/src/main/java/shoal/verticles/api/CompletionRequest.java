@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
@@ -98,7 +99,10 @@ record CompletionRequest(
         return of(
                 body,
                 new Local.Prompt.Chat(
-                        list, tools.isArray() && !tools.isEmpty() ? JSON.convertValue(tools, LIST) : null, variables),
+                        list,
+                        tools.isArray() && !tools.isEmpty() ? JSON.convertValue(tools, LIST) : null,
+                        variables,
+                        ToolChoice.AUTO),
                 0);
     }
 
@@ -199,7 +203,7 @@ record CompletionRequest(
         boolean chat = json.path("chat").asBoolean(false);
         return new CompletionRequest(
                 null,
-                chat ? new Local.Prompt.Chat(List.of(), null, Map.of()) : new Local.Prompt.Text(""),
+                chat ? new Local.Prompt.Chat(List.of(), null, Map.of(), ToolChoice.AUTO) : new Local.Prompt.Text(""),
                 0,
                 Sampling.GREEDY,
                 SamplingValues.NONE,

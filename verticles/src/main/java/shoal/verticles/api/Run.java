@@ -105,6 +105,7 @@ final class Run {
             return;
         }
         switch (news) {
+            case Local.GenerationNews.PromptScored _ -> {}
             case Local.GenerationNews.Piece piece -> {
                 metrics.token();
                 if (wanted.stream()) {

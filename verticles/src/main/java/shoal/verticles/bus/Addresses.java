@@ -85,8 +85,11 @@ public final class Addresses {
     /** {@link Local.SwarmReady}, published by the coordinator. */
     public static final String SWARM_READY = "local.swarm-ready";
 
-    /** {@link Local.StartGeneration} → {@link Local.GenerationAccepted} or {@link Local.GenerationNews.Broken}; answered by the coordinator. */
+    /** {@link Local.StartGeneration} → {@link Local.GenerationAccepted}, {@link Local.PromptTooLong} or {@link Local.GenerationNews.Broken}; answered by the coordinator. */
     public static final String START_GENERATION = "local.start-generation";
+
+    /** {@link Local.Tokenize} → {@link Local.Tokenized}; answered by the coordinator. */
+    public static final String TOKENIZE = "local.tokenize";
 
     /** {@link Local.GenerationInherited} → true; answered by who tells clients. */
     public static final String GENERATION_INHERITED = "local.generation-inherited";

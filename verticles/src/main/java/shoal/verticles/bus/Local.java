@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -232,13 +235,20 @@ public sealed interface Local {
     sealed interface Prompt {
         record Text(String text) implements Prompt {}
 
+        /** Token ids, to which nothing is added. */
+        record Tokens(List<Integer> ids) implements Prompt {}
+
         /**
          * A conversation, for the model's own template; values as a JSON reader gives them.
          *
          * @param tools null for none
          * @param variables further ones that the template may read
          */
-        record Chat(List<?> messages, @Nullable List<?> tools, Map<String, ? extends @Nullable Object> variables)
+        record Chat(
+                List<?> messages,
+                @Nullable List<?> tools,
+                Map<String, ? extends @Nullable Object> variables,
+                ToolChoice toolChoice)
                 implements Prompt {}
     }
 
@@ -246,10 +256,11 @@ public sealed interface Local {
      * Generate; what comes is told at {@link Addresses#generation}, which whoever asks listens to before.
      *
      * @param id chosen by who asks
-     * @param maxTokens at most so many; 0 for as many as the context has room for
+     * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
      * @param chances whether each token's log probability is told
+     * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
      * @param user who asks: generations of one user share what others leave
      * @param form how it is told to its client, for another coordinator that may go on with it; null if none should
      */
@@ -261,6 +272,7 @@ public sealed interface Local {
             SamplingValues chosen,
             List<String> stop,
             boolean chances,
+            boolean scorePrompt,
             String user,
             @Nullable String form)
             implements Local {}
@@ -269,7 +281,39 @@ public sealed interface Local {
     record GenerationInherited(String id, String form, GenerationAccepted accepted) implements Local {}
 
     /** The generation runs. */
-    record GenerationAccepted(String model, int promptTokens) implements Local {}
+    record GenerationAccepted(String model, Tokenized prompt) implements Local {
+        public int promptTokens() {
+            return prompt.ids().size();
+        }
+    }
+
+    /** The prompt leaves no room for an answer. */
+    record PromptTooLong(int promptTokens, int contextLength) implements Local {}
+
+    /** Asks for a prompt's tokens. The two flags apply to a text, as in {@code Tokenizer.encode}. */
+    record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) implements Local {}
+
+    /** @param vocabulary gives the bytes of a token id; control tokens give their text */
+    record Tokenized(List<Integer> ids, IntFunction<byte[]> vocabulary) implements Local {}
+
+    /**
+     * What clients are told about a model.
+     *
+     * @param digest the pieces root of its file, in hex
+     * @param contextLength as it is served, which the profile may shorten
+     * @param chatTemplate its source; empty if the model has none
+     * @param capabilities by Ollama's names: completion, tools, thinking, embedding; and rerank
+     */
+    record ModelFacts(
+            String digest,
+            long sizeBytes,
+            String architecture,
+            String quantization,
+            int layers,
+            int hidden,
+            int contextLength,
+            String chatTemplate,
+            List<String> capabilities) {}
 
     /** A token, its bytes, and how likely the model held it. */
     record TokenChance(int token, byte[] bytes, float logProbability) {}
@@ -285,25 +329,32 @@ public sealed interface Local {
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
+        /** Comes once before the first piece, if asked for. @param chances as a piece's, for each prompt token but the first */
+        record PromptScored(List<List<TokenChance>> chances) implements GenerationNews {}
+
         /**
          * One token.
          *
-         * @param text that can be shown now
+         * @param events what can be shown now
          * @param chances the token itself and after it the likeliest ones, if log probabilities were asked for, else none
          */
-        record Piece(String text, List<TokenChance> chances) implements GenerationNews {}
+        record Piece(List<ReplyEvent> events, List<TokenChance> chances) implements GenerationNews {}
 
         /**
-         * @param text what was held back until the end
+         * @param events what was held back until the end
          * @param stopped true for an end that the model or a stop text chose, false for the limit
+         * @param stopText the stop text that ended it, or null
+         * @param cachedTokens how many tokens of the prompt came from the prefix cache
          * @param stages that computed the last token
          * @param recoveries how often other machines took over for one that was lost
          * @param exact whether all machines that computed for it compute the same bits
          */
         record Ended(
-                String text,
+                List<ReplyEvent> events,
                 boolean stopped,
+                @Nullable String stopText,
                 int tokens,
+                int cachedTokens,
                 long firstTokenMicros,
                 long totalMicros,
                 List<StageRun> stages,
@@ -329,6 +380,7 @@ public sealed interface Local {
      */
     record SwarmState(
             @Nullable String model,
+            @Nullable ModelFacts facts,
             boolean ready,
             boolean accepting,
             String trouble,

@@ -249,6 +249,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         boolean ready = upkeep.pipeline() != null && !inherits;
         return new Local.SwarmState(
                 known == null ? null : known.name(),
+                known == null ? null : known.facts(profile.compute().contextLength()),
                 ready,
                 upkeep.accepting() != null && !inherits,
                 ready ? "" : notReady(),

@@ -174,36 +174,72 @@ record Model(
         }
     }
 
-    /**
-     * A prompt as token ids, once it is sure that it can be run.
-     *
-     * @param begin whether the model's first token is put before it
-     * @throws CommandException if it has no tokens, or more than the context length leaves room for, or the sampling does not fit the model
-     */
-    List<Integer> tokens(String prompt, boolean begin, int maxTokens, Sampling sampling, int context) {
-        return checked(tokenizer.encode(prompt, begin, true), maxTokens, sampling, context);
+    /** @param ownContext as for {@link #contextLength} */
+    Local.ModelFacts facts(int ownContext) {
+        return new Local.ModelFacts(
+                manifest.modelRoot().toHex(),
+                manifest.modelSize(),
+                config.architecture(),
+                kind,
+                config.layers(),
+                config.hidden(),
+                contextLength(ownContext),
+                chat == null ? "" : chat.template().source(),
+                chat == null ? List.of("completion") : List.of("completion", "tools"));
     }
 
-    /** The same for a conversation. @throws CommandException also if the model has no template, or the template refuses it */
-    List<Integer> tokens(Local.Prompt.Chat prompt, int maxTokens, Sampling sampling, int context) {
+    Local.Tokenized tokenized(List<Integer> ids) {
+        return new Local.Tokenized(ids, id -> tokenizer.bytes(id, true));
+    }
+
+    /** @throws CommandException if a token id is unknown, or a conversation meets no template or one that refuses it */
+    List<Integer> encode(Local.Prompt prompt, boolean addSpecial, boolean parseSpecial) {
+        return switch (prompt) {
+            case Local.Prompt.Text(String text) ->
+                Arrays.stream(tokenizer.encode(text, addSpecial, parseSpecial))
+                        .boxed()
+                        .toList();
+            case Local.Prompt.Chat conversation ->
+                Arrays.stream(encode(conversation)).boxed().toList();
+            case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
+        };
+    }
+
+    private List<Integer> known(List<Integer> ids) {
+        for (int id : ids) {
+            if (id < 0 || id >= tokenizer.size()) {
+                throw new CommandException("the token id " + id + " is not in the vocabulary of " + name()
+                        + ", which has 0.." + (tokenizer.size() - 1) + "; send text, or use this model's tokenizer");
+            }
+        }
+        return ids;
+    }
+
+    private int[] encode(Local.Prompt.Chat prompt) {
         if (chat == null) {
             throw new CommandException("the model " + name()
                     + " has no chat template that can be read; ask for a completion of a text instead");
         }
         try {
-            return checked(
-                    chat.encode(prompt.messages(), prompt.tools(), prompt.variables()), maxTokens, sampling, context);
+            return chat.encode(prompt.messages(), prompt.tools(), prompt.variables());
         } catch (TemplateException | MalformedException failure) {
             throw new CommandException("the model's chat template: " + failure.getMessage());
         }
     }
 
-    private List<Integer> checked(int[] ids, int maxTokens, Sampling sampling, int context) {
+    /** A prompt's token ids. @throws CommandException also if there are none, or the sampling does not fit the model */
+    List<Integer> runnable(Local.Prompt prompt, Sampling sampling) {
         check(sampling);
-        List<Integer> tokens = Arrays.stream(ids).boxed().toList();
+        List<Integer> tokens = encode(prompt, true, true);
         if (tokens.isEmpty()) {
             throw new CommandException("the prompt has no tokens; give some text");
         }
+        return tokens;
+    }
+
+    /** A text's token ids. @throws CommandException also if the context has no room for all of maxTokens after them */
+    List<Integer> tokens(String prompt, int maxTokens, Sampling sampling, int context) {
+        List<Integer> tokens = runnable(new Local.Prompt.Text(prompt), sampling);
         if ((long) tokens.size() + maxTokens > context) {
             throw new CommandException("the prompt's " + tokens.size() + " tokens and " + maxTokens + " new ones are "
                     + ((long) tokens.size() + maxTokens) + ", but the context length is " + context

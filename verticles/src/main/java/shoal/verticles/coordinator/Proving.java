@@ -41,11 +41,8 @@ final class Proving {
         var nodes = new TreeSet<NodeId>();
         through.hops().forEach(hop -> nodes.add(hop.node().id()));
         List<Integer> prompt = model.tokens(
-                wish.prompt(),
-                true,
-                wish.tokens(),
-                Sampling.GREEDY,
-                model.config().contextLength());
+                wish.prompt(), wish.tokens(), Sampling.GREEDY, model.config().contextLength());
+
         return toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class)
                 .compose(_ -> generate(model, through, prompt, wish.tokens()))
                 .compose(done -> toAll(nodes, new Command.Trace(0), Result.Receipts.class)

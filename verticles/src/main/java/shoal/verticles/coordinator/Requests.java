@@ -11,9 +11,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.model.text.Detokenizer;
-import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
@@ -83,6 +82,11 @@ final class Requests {
         endpoint.onStream(StreamKind.GENERATE, this::serve);
         bus.answerLocally(Addresses.GENERATE, Command.Generate.class, this::generate);
         bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, this::startGeneration);
+        bus.answerLocally(Addresses.TOKENIZE, Local.Tokenize.class, wish -> {
+            Model model = serving.get().model();
+            return vertx.executeBlocking(
+                    () -> model.tokenized(model.encode(wish.prompt(), wish.addSpecial(), wish.parseSpecial())));
+        });
         bus.listen(Addresses.CANCEL_GENERATION, Local.CancelGeneration.class, cancelled -> {
             Long session = byId.get(cancelled.id());
             if (session != null) {
@@ -142,8 +146,8 @@ final class Requests {
                 return;
             }
             Model model = now.model();
-            vertx.executeBlocking(() -> model.tokens(
-                            request.prompt(), true, request.maxTokens(), request.sampling(), context(model)))
+            vertx.executeBlocking(() ->
+                            model.tokens(request.prompt(), request.maxTokens(), request.sampling(), context(model)))
                     .onFailure(failure -> stream.refuse(ErrorCode.CONTEXT, String.valueOf(failure.getMessage())))
                     .onSuccess(prompt -> {
                         stream.send(new Frame.GenerationStarted(
@@ -171,8 +175,8 @@ final class Requests {
         }
         Serving now = serving.get();
         Model model = now.model();
-        return vertx.executeBlocking(() ->
-                        model.tokens(request.prompt(), true, request.maxTokens(), request.sampling(), context(model)))
+        return vertx.executeBlocking(
+                        () -> model.tokens(request.prompt(), request.maxTokens(), request.sampling(), context(model)))
                 .compose(prompt -> {
                     var whole = new WholeAnswer(model, prompt);
                     generations.run(
@@ -190,33 +194,49 @@ final class Requests {
 
     // ------------------------------------------------------------------------------------ within the process
 
-    /** Completes with {@link Local.GenerationAccepted}, or with {@link Local.GenerationNews.Broken} if the scheduler refuses. */
+    /** Completes with one of the answers that {@link Addresses#START_GENERATION} lists. */
     private Future<Local> startGeneration(Local.StartGeneration request) {
         long begun = System.nanoTime();
         Serving now = serving.get();
         Model model = now.model();
         int context = context(model);
         Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
-        return vertx.executeBlocking(() -> tokens(model, request, context)).compose(prompt -> {
-            int most = request.maxTokens() == 0 ? context - prompt.size() : request.maxTokens();
-            int tokens = Math.min(most, Frame.Generate.MAX_TOKENS);
-            var told = new Told(request, now, new AnswerClock(begun), begin(request, sampling, prompt, tokens));
-            byId.put(
-                    request.id(),
-                    generations.run(
-                            model, now.pipeline(), prompt, tokens, sampling, MAX_RECOVERIES, request.user(), told));
-            // The scheduler takes the request by a task of this event loop, so it has decided when the next one runs.
-            Promise<Local> decided = Promise.promise();
-            vertx.runOnContext(_ -> {
-                if (told.failure == null) {
-                    decided.complete(new Local.GenerationAccepted(model.name(), prompt.size()));
-                } else {
-                    byId.remove(request.id());
-                    decided.complete(told.failure);
-                }
-            });
-            return decided.future();
-        });
+        return vertx.executeBlocking(() -> model.runnable(request.prompt(), sampling))
+                .compose(prompt -> {
+                    if (prompt.size() >= context) {
+                        return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
+                    }
+                    int tokens = Math.min(
+                            context - prompt.size(),
+                            request.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : request.maxTokens());
+                    var decoder =
+                            new ReplyDecoder(model, request.prompt() instanceof Local.Prompt.Chat, request.stop());
+                    var told = new Told(
+                            request, decoder, now, new AnswerClock(begun), begin(request, sampling, prompt, tokens));
+                    byId.put(
+                            request.id(),
+                            generations.run(
+                                    model,
+                                    now.pipeline(),
+                                    prompt,
+                                    tokens,
+                                    sampling,
+                                    MAX_RECOVERIES,
+                                    request.user(),
+                                    told));
+                    // The scheduler takes the request by a task of this event loop, so it has decided when the next one
+                    // runs.
+                    Promise<Local> decided = Promise.promise();
+                    vertx.runOnContext(_ -> {
+                        if (told.failure == null) {
+                            decided.complete(new Local.GenerationAccepted(model.name(), model.tokenized(prompt)));
+                        } else {
+                            byId.remove(request.id());
+                            decided.complete(told.failure);
+                        }
+                    });
+                    return decided.future();
+                });
     }
 
     /** @return whether others may go on with it */
@@ -247,7 +267,7 @@ final class Requests {
     void goOn(Journal.Answer answer, Serving now) {
         Frame.JournalBegun begun = answer.begun();
         var accepted =
-                new Local.GenerationAccepted(now.model().name(), begun.prompt().size());
+                new Local.GenerationAccepted(now.model().name(), now.model().tokenized(begun.prompt()));
         bus.ask(
                         Addresses.GENERATION_INHERITED,
                         new Local.GenerationInherited(begun.id(), begun.form(), accepted),
@@ -269,9 +289,16 @@ final class Requests {
                 SamplingValues.NONE,
                 begun.stop(),
                 begun.chances(),
+                false,
                 begun.user(),
                 begun.form());
-        var told = new Told(request, now, new AnswerClock(System.nanoTime()), true);
+        boolean chat = JsonMapper.shared().readTree(begun.form()).path("chat").asBoolean(false);
+        var told = new Told(
+                request,
+                new ReplyDecoder(now.model(), chat, begun.stop()),
+                now,
+                new AnswerClock(System.nanoTime()),
+                true);
         told.moved(now.pipeline(), answer.isExact());
         var tokens = new ArrayList<>(begun.prompt());
         SamplingState state = SamplingState.START;
@@ -303,20 +330,11 @@ final class Requests {
                         told));
     }
 
-    private static List<Integer> tokens(Model model, Local.StartGeneration request, int context) {
-        int room = Math.max(1, request.maxTokens());
-        return switch (request.prompt()) {
-            case Local.Prompt.Text(String text) -> model.tokens(text, true, room, request.sampling(), context);
-            case Local.Prompt.Chat chat -> model.tokens(chat, room, request.sampling(), context);
-        };
-    }
-
     /** Tells the pieces as news; ends the generation when a stop text comes. */
     private final class Told implements Generations.Listener {
         private final Local.StartGeneration request;
         private final Tokenizer tokenizer;
-        private final Detokenizer detokenizer;
-        private final StopTexts stops;
+        private final ReplyDecoder decoder;
         private final AnswerClock clock;
         private Pipeline pipeline;
         private boolean exact = true;
@@ -329,7 +347,7 @@ final class Requests {
         private Local.GenerationNews.@Nullable Broken failure;
 
         /** @param inJournal whether others are told of it, who may go on with it */
-        Told(Local.StartGeneration request, Serving now, AnswerClock clock, boolean inJournal) {
+        Told(Local.StartGeneration request, ReplyDecoder decoder, Serving now, AnswerClock clock, boolean inJournal) {
             this.request = request;
             this.clock = clock;
             this.inJournal = inJournal;
@@ -338,8 +356,7 @@ final class Requests {
             }
             pipeline = now.pipeline();
             tokenizer = now.model().tokenizer();
-            detokenizer = new Detokenizer(tokenizer, false);
-            stops = new StopTexts(request.stop());
+            this.decoder = decoder;
         }
 
         @Override
@@ -362,9 +379,8 @@ final class Requests {
             clock.token();
             tokens++;
             tell(new Local.GenerationNews.Piece(
-                    stops.next(detokenizer.next(token)),
-                    request.chances() ? told(token, logProbability, top) : List.of()));
-            return stops.stopped();
+                    decoder.next(token), request.chances() ? told(token, logProbability, top) : List.of()));
+            return decoder.stopText() != null;
         }
 
         /** The token itself, then the likeliest ones. */
@@ -391,12 +407,14 @@ final class Requests {
             if (inJournal) {
                 desk.end(request.id(), reason);
             }
-            String rest = stops.next(detokenizer.end()) + stops.end();
-            boolean stopped = stops.stopped() || reason == Frame.StopReason.EOS;
+            List<ReplyEvent> rest = decoder.end();
+            boolean stopped = decoder.stopText() != null || reason == Frame.StopReason.EOS;
             tell(new Local.GenerationNews.Ended(
                     rest,
                     stopped,
+                    decoder.stopText(),
                     tokens,
+                    0,
                     clock.firstMicros(),
                     clock.totalMicros(),
                     pipeline.runs(),

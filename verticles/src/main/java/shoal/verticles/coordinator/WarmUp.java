@@ -58,7 +58,7 @@ final class WarmUp {
             return Future.succeededFuture();
         }
         List<Integer> prompt = model.tokens(
-                PROMPT, true, ANSWER_TOKENS, Sampling.GREEDY, model.config().contextLength());
+                PROMPT, ANSWER_TOKENS, Sampling.GREEDY, model.config().contextLength());
         return Canary.fly(vertx, generations, model, through, most, prompt, ANSWER_TOKENS, () -> {
             budget.count();
             return budget.isSpent(System.nanoTime());

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.base.Hash256;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
@@ -42,10 +43,11 @@ class ModelTest {
 
         assertEquals(
                 Map.of(SamplingValues.Setting.TEMP, 0.6f), model.recommended().values());
-        var chat = new Local.Prompt.Chat(List.of(Map.of("role", "user", "content", "<s>old</s>")), null, Map.of());
+        var chat = new Local.Prompt.Chat(
+                List.of(Map.of("role", "user", "content", "<s>old</s>")), null, Map.of(), ToolChoice.AUTO);
         assertEquals(
                 List.of(1),
-                model.tokens(chat, 1, Sampling.GREEDY, 512).stream()
+                model.runnable(chat, Sampling.GREEDY).stream()
                         .filter(id -> id <= 2)
                         .toList());
     }

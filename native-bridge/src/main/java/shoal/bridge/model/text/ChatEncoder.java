@@ -53,6 +53,10 @@ public final class ChatEncoder {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
+    public ChatTemplate template() {
+        return template;
+    }
+
     /**
      * The tokens of {@link ChatTemplate#prompt}. The begin token comes first if the model wants one and the template wrote none.
      *

@@ -108,6 +108,11 @@ public final class ChatTemplate {
                 : new ChatTemplate(toolUseSource, null, specialTokens);
     }
 
+    /** The Jinja text. */
+    public String source() {
+        return source;
+    }
+
     /** All words in the template's source. A variable whose name is not among them has no effect. */
     public Set<String> words() {
         return find(Pattern.compile("\\w+"));

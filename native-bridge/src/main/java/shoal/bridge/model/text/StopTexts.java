@@ -1,6 +1,7 @@
 package shoal.bridge.model.text;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ends a text before any of some texts. Holds back what may be the beginning of one, so that no part of it is ever shown. One
@@ -9,7 +10,7 @@ import java.util.List;
 public final class StopTexts {
     private final List<String> stops;
     private String held = "";
-    private boolean stopped;
+    private @Nullable String found;
 
     /** @throws IllegalArgumentException if one is empty */
     public StopTexts(List<String> stops) {
@@ -21,7 +22,7 @@ public final class StopTexts {
 
     /** What can be shown now that this piece has come; nothing once a stop text came. */
     public String next(String piece) {
-        if (stopped) {
+        if (stopped()) {
             return "";
         }
         String text = held + piece;
@@ -30,10 +31,10 @@ public final class StopTexts {
             int at = text.indexOf(stop);
             if (at >= 0 && at < end) {
                 end = at;
-                stopped = true;
+                found = stop;
             }
         }
-        if (stopped) {
+        if (stopped()) {
             held = "";
             return text.substring(0, end);
         }
@@ -52,12 +53,17 @@ public final class StopTexts {
 
     /** Whether a stop text came. */
     public boolean stopped() {
-        return stopped;
+        return found != null;
+    }
+
+    /** The stop text that came, or null. */
+    public @Nullable String found() {
+        return found;
     }
 
     /** What was held back and turned out to be no stop text, at the end. */
     public String end() {
-        String rest = stopped ? "" : held;
+        String rest = stopped() ? "" : held;
         held = "";
         return rest;
     }
