@@ -198,7 +198,24 @@ class HouseTest {
 
         may("verticles.bus", "bridge.model.text.reply");
         may("verticles.coordinator", "bridge.model.text.reply");
-        may("verticles.api", "bridge.model.text.reply", "bridge.model.text", "bridge.model.text.grammar", "codec.dht");
+        // The HTTP server: three shared layers, and one package for each vendor, which knows no other.
+        may("verticles.api.http", "verticles.bus", "verticles.config", "codec.base");
+        may("verticles.api.routing", "verticles.api.http", "verticles.bus", "verticles.config", "verticles.quic");
+        may("verticles.api.routing", "codec.base", "codec.dht", "codec.wire");
+        may("verticles.api.generation", "verticles.api.http", "verticles.api.routing", "verticles.bus");
+        may(
+                "verticles.api.generation",
+                "bridge.model.text.grammar",
+                "bridge.model.text.reply",
+                "codec.base",
+                "codec.wire");
+        may("verticles.api", "verticles.api.http", "verticles.api.routing", "verticles.api.generation");
+        for (String vendor : List.of("openai", "anthropic", "ollama", "llamacpp")) {
+            String routes = "verticles.api." + vendor;
+            may(routes, "verticles.api.http", "verticles.api.routing", "verticles.api.generation");
+            may(routes, "verticles.bus", "codec.base");
+            may("verticles.api", routes);
+        }
 
         // What puts processes together.
         may("verticles.launcher", VERTICLES.toArray(String[]::new));

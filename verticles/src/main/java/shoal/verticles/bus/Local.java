@@ -1,5 +1,6 @@
 package shoal.verticles.bus;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -243,12 +244,14 @@ public sealed interface Local {
          *
          * @param tools null for none
          * @param variables further ones that the template may read
+         * @param responseSchema the JSON schema that the sampling's grammar was made from, or null
          */
         record Chat(
                 List<?> messages,
                 @Nullable List<?> tools,
                 Map<String, ? extends @Nullable Object> variables,
-                ToolChoice toolChoice)
+                ToolChoice toolChoice,
+                @Nullable Object responseSchema)
                 implements Prompt {}
     }
 
@@ -294,7 +297,13 @@ public sealed interface Local {
     record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) implements Local {}
 
     /** @param vocabulary gives the bytes of a token id; control tokens give their text */
-    record Tokenized(List<Integer> ids, IntFunction<byte[]> vocabulary) implements Local {}
+    record Tokenized(List<Integer> ids, IntFunction<byte[]> vocabulary) implements Local {
+        public byte[] bytes() {
+            var all = new ByteArrayOutputStream();
+            ids.forEach(id -> all.writeBytes(vocabulary.apply(id)));
+            return all.toByteArray();
+        }
+    }
 
     /**
      * What clients are told about a model.

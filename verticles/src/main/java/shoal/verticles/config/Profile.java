@@ -184,7 +184,8 @@ public record Profile(
             boolean enabled,
             String host,
             int port,
-            @Nullable String keyFile) {
+            @Nullable String keyFile,
+            List<String> origins) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
         }

@@ -241,9 +241,9 @@ final class ApiIT {
     private void badRequests() throws Exception {
         assertWrong("{\"prompt\":7}", 400, "prompt is 7, it must be one text");
         assertWrong("{\"prompt\":\"a\",\"temperature\":9}", 400, "temperature is 9, allowed are 0.0..2.0");
-        assertWrong("{\"prompt\":\"a\",\"n\":2}", 400, "n is 2, allowed is 1");
-        assertWrong("{\"prompt\":\"a\",\"stop\":[\"\"]}", 400, "stop must be");
-        assertWrong("{\"prompt\":\"a\",\"max_tokens\":100000}", 400, "context length is 512");
+        assertWrong("{\"prompt\":\"a\",\"n\":0}", 400, "n is 0, allowed are 1..128");
+        assertWrong("{\"prompt\":\"a\",\"stop\":[1]}", 400, "stop must be");
+        assertWrong("{\"prompt\":\"" + "a ".repeat(600) + "\"}", 400, "context length is 512");
         assertWrong("{\"prompt\":\"a\",\"dry_multiplier\":\"x\"}", 400, "dry_multiplier is \"x\", allowed are");
         assertWrong("{\"prompt\":\"a\",\"grammar\":\"root ::= root\"}", 400, "recurses to the left");
         assertWrong("{\"prompt\":\"a\",\"logit_bias\":{\"9999\":1}}", 400, "the vocabulary has 1024 tokens");

@@ -44,7 +44,7 @@ class ModelTest {
         assertEquals(
                 Map.of(SamplingValues.Setting.TEMP, 0.6f), model.recommended().values());
         var chat = new Local.Prompt.Chat(
-                List.of(Map.of("role", "user", "content", "<s>old</s>")), null, Map.of(), ToolChoice.AUTO);
+                List.of(Map.of("role", "user", "content", "<s>old</s>")), null, Map.of(), ToolChoice.AUTO, null);
         assertEquals(
                 List.of(1),
                 model.runnable(chat, Sampling.GREEDY).stream()

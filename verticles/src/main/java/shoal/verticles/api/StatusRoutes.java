@@ -1,0 +1,59 @@
+package shoal.verticles.api;
+
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Tells operators how the swarm is. */
+record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMetrics counts) {
+    void mount(Router router) {
+        router.get("/v1/shoal/nodes").handler(this::nodes);
+        router.get("/v1/shoal/plan").handler(this::plan);
+        router.post("/v1/shoal/proof").handler(this::proof);
+        router.get("/metrics").handler(this::metrics);
+    }
+
+    private void nodes(RoutingContext request) {
+        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class)
+                .onFailure(request::fail)
+                .onSuccess(state -> Replies.write(request, 200, SwarmPages.nodes(state)));
+    }
+
+    private void plan(RoutingContext request) {
+        bus.ask(Addresses.PLAN, SwarmPages.askPlan(request), Local.PlanTold.class)
+                .onFailure(request::fail)
+                .onSuccess(plan -> Replies.write(request, 200, SwarmPages.plan(plan)));
+    }
+
+    private void proof(RoutingContext request) {
+        bodies.read(request)
+                .compose(body -> bus.ask(Addresses.PROOF, SwarmPages.askProof(body), Local.Proof.class))
+                .onFailure(request::fail)
+                .onSuccess(proof -> Replies.write(request, 200, SwarmPages.proof(proof)));
+    }
+
+    void health(RoutingContext request) {
+        models.swarm().onFailure(request::fail).onSuccess(state -> {
+            ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
+            if (!state.ready()) {
+                health.put("reason", state.trouble());
+            }
+            Replies.write(request, state.ready() ? 200 : 503, health);
+        });
+    }
+
+    private void metrics(RoutingContext request) {
+        bus.ask(Addresses.WORK, new Local.AskWork(), Local.Work.class)
+                .onFailure(request::fail)
+                .onSuccess(work -> request.response()
+                        .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+                        .end(counts.scrape() + WorkMetrics.text(work)));
+    }
+}

@@ -1,0 +1,59 @@
+package shoal.verticles.api.anthropic;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.util.function.Predicate;
+import shoal.verticles.api.generation.AnswerForm;
+import shoal.verticles.api.generation.ChatFields;
+import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.Generator;
+import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The routes and errors of Anthropic's API. */
+public record AnthropicRoutes(ModelRouter models, Generator generator) {
+    public void mount(Router router) {
+        // Claude Code names its vendor's models for its side tasks, whichever model its user chose.
+        Predicate<String> meansOwn = name -> name.startsWith("claude-");
+        var form = new AnswerForm("msg_", Framing.NAMED_EVENTS, MessageAnswer::new, null);
+        router.post("/v1/messages")
+                .handler(models.to(
+                        generator.route(
+                                body -> new Translation(GenerationRequest.chat(MessageRequest.toChat(body)), form)),
+                        meansOwn));
+        router.post("/v1/messages/count_tokens").handler(models.to(this::countTokens, meansOwn));
+    }
+
+    private Future<?> countTokens(RoutingContext request, ObjectNode body, ModelCard model) {
+        return generator
+                .tokenize(() -> new Local.Tokenize(ChatFields.read(MessageRequest.toChat(body)), true, true))
+                .onSuccess(prompt -> Replies.write(
+                        request,
+                        200,
+                        Replies.object().put("input_tokens", prompt.ids().size())));
+    }
+
+    public static ObjectNode error(ApiException failure) {
+        String type = switch (failure.status()) {
+            case 413 -> "request_too_large";
+            case 503 -> "overloaded_error";
+            default -> failure.status() >= 500 ? "api_error" : failure.type();
+        };
+        // Claude Code compacts its conversation when it meets this wording.
+        Local.PromptTooLong overflow = failure.overflow();
+        String message = overflow == null
+                ? failure.getMessage()
+                : "prompt is too long: " + overflow.promptTokens() + " tokens > " + (overflow.contextLength() - 1)
+                        + " maximum";
+        ObjectNode json = Replies.object().put("type", "error");
+        json.putObject("error").put("type", type).put("message", message);
+        return json;
+    }
+}

@@ -1,0 +1,53 @@
+package shoal.verticles.api.generation;
+
+import java.util.List;
+import java.util.function.Consumer;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Writes one answer in a vendor's form. It hears the same steps whether or not the client streams, so both forms say the same. One event loop.
+ */
+public interface Answer {
+    /**
+     * What an answer is made from.
+     *
+     * @param stream takes the events of a stream, and drops them if the client waits for the whole
+     */
+    record Source(String id, long createdSeconds, List<Choice> choices, Consumer<ObjectNode> stream) {
+        public Choice first() {
+            return choices.getFirst();
+        }
+
+        public String model() {
+            return first().accepted().model();
+        }
+
+        public void send(ObjectNode event) {
+            stream.accept(event);
+        }
+    }
+
+    default void begin() {}
+
+    default void opened(Choice choice, Block block) {}
+
+    void grew(Choice choice, Block block, String text);
+
+    default void closed(Block block) {}
+
+    /** All of one token has been reported. @param chances as in {@link Local.GenerationNews.Piece} */
+    default void token(Choice choice, List<Local.TokenChance> chances) {}
+
+    default void ended(Choice choice) {}
+
+    /** The stream has been silent. Some clients count only events as a sign of life, and no comments. */
+    default void idle() {}
+
+    /** All choices have ended. Sends the stream's last events, and returns the whole answer. */
+    ObjectNode finish();
+
+    /** Returns the event that ends a broken stream. */
+    ObjectNode broken(ApiException failure);
+}

@@ -1,0 +1,136 @@
+package shoal.verticles.api.generation;
+
+import static shoal.verticles.api.http.Fields.flag;
+import static shoal.verticles.api.http.Fields.isGiven;
+import static shoal.verticles.api.http.Fields.kind;
+import static shoal.verticles.api.http.Fields.whole;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * What a client wants generated, whichever API it speaks. Each vendor's package rewrites its body to OpenAI's fields, which are read
+ * here. A field that would change the answer and is not supported is refused by name; other unknown fields are ignored.
+ *
+ * @param prompts one for each choice of the answer
+ * @param maxTokens 0 for as many as fit
+ * @param chosen the sampling settings that the client gave itself
+ * @param scorePrompt whether the prompt's tokens get log probabilities too
+ */
+public record GenerationRequest(
+        List<Local.Prompt> prompts,
+        int samplesPerPrompt,
+        int maxTokens,
+        Sampling sampling,
+        SamplingValues chosen,
+        List<String> stop,
+        boolean stream,
+        boolean logProbabilities,
+        boolean scorePrompt) {
+    private static final int MAX_STOPS = 16;
+    private static final int MAX_STOP_LENGTH = 256;
+    private static final int MAX_SAMPLES = 128;
+    private static final int MAX_CHOICES = 1024;
+
+    /** @throws ApiException naming the field that is wrong */
+    public static GenerationRequest chat(ObjectNode body) {
+        return of(body, List.of(ChatFields.read(body)), 0, false);
+    }
+
+    /** @throws ApiException naming the field that is wrong */
+    public static GenerationRequest of(ObjectNode body, List<Local.Prompt> prompts, int defaultTokens, boolean echo) {
+        int samples = whole(body, "n", 1, 1, MAX_SAMPLES);
+        whole(body, "best_of", 1, 1, samples);
+        if ((long) samples * prompts.size() > MAX_CHOICES) {
+            throw ApiException.wrong(
+                    "prompt",
+                    prompts.size() + " prompts with n = " + samples + " are more than " + MAX_CHOICES
+                            + " choices; send several requests");
+        }
+        int logProbabilities = logProbabilities(body);
+        return new GenerationRequest(
+                prompts.stream()
+                        .flatMap(prompt -> Collections.nCopies(samples, prompt).stream())
+                        .toList(),
+                samples,
+                tokenLimit(body, "max_completion_tokens", tokenLimit(body, "max_tokens", defaultTokens)),
+                SamplingFields.read(body, Math.max(0, logProbabilities)),
+                SamplingFields.chosen(body),
+                stop(body.path("stop")),
+                flag(body, "stream"),
+                logProbabilities >= 0,
+                echo && logProbabilities >= 0);
+    }
+
+    /** Reads a limit of new tokens; 0 stands for none. */
+    public static int tokenLimit(JsonNode body, String name, int otherwise) {
+        JsonNode value = body.path(name);
+        if (!isGiven(value)) {
+            return otherwise;
+        }
+        if (!value.isIntegralNumber() || value.asDouble(0) < -1) {
+            throw ApiException.wrong(
+                    name, name + " is " + kind(value) + ", it must be a count of tokens, or -1 for no limit");
+        }
+        return (int) Math.clamp(value.asDouble(0), 0, Frame.Generate.MAX_TOKENS);
+    }
+
+    /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */
+    Local.StartGeneration start(int choice, String id, String user, @Nullable String form) {
+        return new Local.StartGeneration(
+                id,
+                prompts.get(choice),
+                maxTokens,
+                sampling.withSeed(sampling.seed() + choice % samplesPerPrompt),
+                chosen,
+                stop,
+                logProbabilities,
+                scorePrompt,
+                user,
+                form);
+    }
+
+    /**
+     * How many of the likeliest tokens are told beside the chosen one's log probability; -1 for none at all. In a chat
+     * {@code logprobs} is true or false and {@code top_logprobs} a number, in a completion {@code logprobs} is the number.
+     */
+    private static int logProbabilities(ObjectNode body) {
+        JsonNode asked = body.path("logprobs");
+        if (asked.isNumber()) {
+            return whole(body, "logprobs", 0, 0, Sampling.MAX_LOGPROBS);
+        }
+        int top = whole(body, "top_logprobs", 0, 0, Sampling.MAX_LOGPROBS);
+        return flag(body, "logprobs") ? top : -1;
+    }
+
+    private static List<String> stop(JsonNode stop) {
+        if (!isGiven(stop)) {
+            return List.of();
+        }
+        var texts = new ArrayList<String>();
+        for (JsonNode text :
+                stop.isArray() ? stop : JsonMapper.shared().createArrayNode().add(stop)) {
+            if (!text.isString() || text.asString().length() > MAX_STOP_LENGTH || texts.size() == MAX_STOPS) {
+
+                throw ApiException.wrong(
+                        "stop",
+                        "stop must be one text or a list of up to " + MAX_STOPS + ", each of up to " + MAX_STOP_LENGTH
+                                + " characters");
+            }
+            if (!text.asString().isEmpty()) {
+                texts.add(text.asString());
+            }
+        }
+        return texts;
+    }
+}

@@ -1,0 +1,242 @@
+package shoal.verticles.api.generation;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.eventbus.MessageConsumer;
+import io.vertx.ext.web.RoutingContext;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.ErrorCode;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.KeepAlive;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** One request, from the start of its generations to the last byte of the answer. One event loop. */
+final class Run {
+    /** What all runs share. */
+    record Shared(Vertx vertx, CommandBus bus, KeptStreams streams, ApiMetrics metrics, Duration keepAlive) {}
+
+    private final Shared shared;
+    private final String id;
+    private final long createdSeconds;
+    private final AnswerForm form;
+    private final boolean streamed;
+    /** Null for an answer that another coordinator began. */
+    private final @Nullable RoutingContext request;
+
+    private final EventLog log;
+    private final List<Choice> choices = new ArrayList<>();
+    private final List<MessageConsumer<?>> consumers = new ArrayList<>();
+    private final List<Runnable> earlyNews = new ArrayList<>();
+    private @Nullable Answer answer;
+    private @Nullable KeepAlive keepAlive;
+    private int endedChoices;
+    private boolean over;
+
+    Run(
+            Shared shared,
+            String id,
+            long createdSeconds,
+            AnswerForm form,
+            boolean streamed,
+            @Nullable RoutingContext request) {
+        this.shared = shared;
+        this.id = id;
+        this.createdSeconds = createdSeconds;
+        this.form = form;
+        this.streamed = streamed;
+        this.request = request;
+        log = new EventLog(form.framing());
+        consumers.add(shared.bus().listen(Addresses.WAITING, Local.Waiting.class, news -> waits(news.reason())));
+        shared.metrics().begun();
+    }
+
+    /** Starts the generations in turn. The answer begins when all are accepted, so that a stream too gets a refusal's status code. */
+    Future<Void> start(GenerationRequest wanted, String user) {
+        Promise<Void> started = Promise.promise();
+        startNext(wanted, user, started);
+        return started.future().onFailure(_ -> cancel());
+    }
+
+    private void startNext(GenerationRequest wanted, String user, Promise<Void> started) {
+        int index = choices.size();
+        if (over || index == wanted.prompts().size()) {
+            if (over) {
+                cancel();
+            } else {
+                begin();
+            }
+            started.complete();
+            return;
+        }
+        // The order in which several choices interleave cannot be replayed.
+        String journal = form.journal() == null || wanted.prompts().size() > 1
+                ? null
+                : form.journal().deepCopy().put("created", createdSeconds).toString();
+        listen(index);
+        shared.bus()
+                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal), Local.class)
+                .onFailure(started::fail)
+                .onSuccess(reply -> {
+                    if (reply instanceof Local.GenerationNews.Broken refusal) {
+                        started.fail(failure(refusal));
+                    } else if (reply instanceof Local.PromptTooLong overflow) {
+                        started.fail(ApiException.tooLong(
+                                wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
+                                overflow));
+                    } else {
+                        accepted((Local.GenerationAccepted) reply);
+                        startNext(wanted, user, started);
+                    }
+                });
+    }
+
+    void inherit(Local.GenerationAccepted accepted) {
+        listen(0);
+        accepted(accepted);
+        begin();
+    }
+
+    private String generation(int index) {
+        return index == 0 ? id : id + "-" + index;
+    }
+
+    private void listen(int index) {
+        consumers.add(shared.bus()
+                .listen(
+                        Addresses.generation(generation(index)),
+                        Local.GenerationNews.class,
+                        news -> heard(index, news)));
+    }
+
+    private void accepted(Local.GenerationAccepted accepted) {
+        shared.metrics().prompt(accepted.promptTokens());
+        choices.add(new Choice(choices.size(), generation(choices.size()), accepted));
+    }
+
+    private void begin() {
+        var timer = new KeepAlive(shared.vertx(), shared.keepAlive(), this::idle);
+        keepAlive = timer;
+        Answer begun = form.writer().apply(new Answer.Source(id, createdSeconds, choices, event -> {
+            if (streamed) {
+                timer.wrote();
+                log.add(event);
+            }
+        }));
+        answer = begun;
+        if (form.journal() != null) {
+            shared.streams().keep(id, log, this::cancel);
+        }
+        if (streamed && request != null) {
+            log.hear(request.response(), -1);
+        }
+        begun.begin();
+        earlyNews.forEach(Runnable::run);
+        earlyNews.clear();
+    }
+
+    private void idle() {
+        if (streamed) {
+            log.comment("keep-alive");
+            Objects.requireNonNull(answer).idle();
+        } else {
+            Replies.pad(Objects.requireNonNull(request));
+        }
+    }
+
+    void waits(String reason) {
+        if (!reason.isEmpty()) {
+            log.comment(reason);
+        }
+    }
+
+    private static ApiException failure(Local.GenerationNews.Broken broken) {
+        return broken.code() == ErrorCode.BUSY
+                ? ApiException.of(429, "rate_limit_exceeded", broken.message())
+                : ApiException.of(502, "server_error", broken.message());
+    }
+
+    private void heard(int index, Local.GenerationNews news) {
+        Answer current = answer;
+        if (over) {
+            return;
+        }
+        if (current == null) {
+            earlyNews.add(() -> heard(index, news));
+            return;
+        }
+        Choice choice = choices.get(index);
+        switch (news) {
+            case Local.GenerationNews.PromptScored scores -> choice.scored(scores);
+            case Local.GenerationNews.Piece piece -> {
+                shared.metrics().token();
+                choice.add(piece, current);
+            }
+            case Local.GenerationNews.Ended ended -> {
+                shared.metrics().first(ended.firstTokenMicros());
+                choice.end(ended, current);
+                if (++endedChoices == choices.size()) {
+                    finish(current.finish());
+                }
+            }
+            case Local.GenerationNews.Broken broken -> fail(current, failure(broken));
+        }
+    }
+
+    private void finish(ObjectNode whole) {
+        end();
+        shared.metrics().answered(200);
+        if (streamed) {
+            log.end();
+            shared.streams().over(id);
+        } else {
+            Replies.write(Objects.requireNonNull(request), 200, whole);
+        }
+    }
+
+    private void fail(Answer current, ApiException failure) {
+        cancel();
+        if (streamed) {
+            log.fail(current.broken(failure));
+            shared.streams().forget(id);
+            shared.metrics().answered(failure.status());
+        } else {
+            Objects.requireNonNull(request).fail(failure);
+        }
+    }
+
+    /** The client is gone, which cancels the answer unless it is resumable. */
+    void leave() {
+        if (form.journal() != null && answer != null && request != null) {
+            shared.streams().left(id, request.response());
+        } else if (!over) {
+            cancel();
+        }
+    }
+
+    private void cancel() {
+        end();
+        choices.forEach(choice ->
+                shared.bus().tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(generation(choice.index()))));
+    }
+
+    private void end() {
+        if (!over) {
+            over = true;
+            shared.metrics().over();
+            consumers.forEach(MessageConsumer::unregister);
+            if (keepAlive != null) {
+                keepAlive.stop();
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+package shoal.verticles.api.http;
+
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.RoutingContext;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
+
+/** Decides who may ask: by the Host header, by a web page's origin, and by the key. */
+public final class Access {
+    /** The scheme is case-insensitive (RFC 9110, section 11.1). */
+    private static final Pattern BEARER = Pattern.compile("(?i)bearer ++(.*)");
+
+    private static final Pattern LOOPBACK = Pattern.compile("(?i)(.*\\.)?localhost|127(\\.\\d+){1,3}|\\[?::1]?");
+
+    private final boolean loopback;
+    private final Set<String> origins;
+    private final byte @Nullable [] key;
+
+    /** @param key null if anybody who reaches the port may ask */
+    public Access(Profile.Api settings, @Nullable String key) {
+        loopback = settings.isLoopback();
+        origins = settings.origins().stream().map(Access::origin).collect(Collectors.toSet());
+        this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Reduces an address, as people copy it from a browser, to what the browser sends as Origin. */
+    private static String origin(String address) {
+        String origin = address.strip()
+                .toLowerCase(Locale.ROOT)
+                .replaceFirst("(://[^/?#]*).*", "$1")
+                .replaceFirst("^(http://.*):80$|^(https://.*):443$", "$1$2");
+        if (!origin.matches("\\*|[a-z][a-z0-9+.-]*://[^*\\s]+")) {
+            throw new ProfileException("api.origins has '" + address
+                    + "', which is no origin. Write it like http://localhost:5173, or * for every page.");
+        }
+        return origin;
+    }
+
+    /** Any web page can point its own host name at loopback (DNS rebinding), but it cannot choose the Host header. */
+    public void checkHost(RoutingContext request) {
+        var authority = request.request().authority();
+        if (loopback
+                && (authority == null || !LOOPBACK.matcher(authority.host()).matches())) {
+            throw ApiException.of(
+                    403,
+                    "host_not_allowed",
+                    "this door answers to localhost alone, not to " + authority
+                            + "; set api.host to be reached by another name");
+        }
+        request.next();
+    }
+
+    /** Answers CORS preflights, which never carry the key. */
+    public void checkOrigin(RoutingContext request) {
+        HttpServerRequest http = request.request();
+        HttpServerResponse response = request.response().putHeader("Vary", "Origin");
+        String origin = http.getHeader("Origin");
+        boolean allowed = origin != null && (origins.contains("*") || origins.contains(origin));
+        if (allowed) {
+            response.putHeader("Access-Control-Allow-Origin", origin);
+        }
+        if (!http.method().equals(HttpMethod.OPTIONS)) {
+            request.next();
+        } else if (origin != null && !allowed) {
+            throw ApiException.of(
+                    403, "origin_not_allowed", "pages of " + origin + " may not ask; add it to api.origins");
+        } else {
+            response.putHeader("Access-Control-Allow-Methods", "GET, HEAD, POST")
+                    .putHeader(
+                            "Access-Control-Allow-Headers",
+                            Objects.requireNonNullElse(
+                                    http.getHeader("Access-Control-Request-Headers"), "Authorization, Content-Type"))
+                    .putHeader("Access-Control-Allow-Private-Network", "true")
+                    .putHeader("Access-Control-Max-Age", "600")
+                    .setStatusCode(204)
+                    .end();
+        }
+    }
+
+    public void checkKey(RoutingContext request) {
+        HttpServerRequest http = request.request();
+        Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
+        if (key != null && !isKey(bearer.matches() ? bearer.group(1) : null) && !isKey(http.getHeader("X-Api-Key"))) {
+            throw ApiException.of(401, "invalid_api_key", "send the key of api.keyFile: Authorization: Bearer KEY");
+        }
+        request.next();
+    }
+
+    private boolean isKey(@Nullable String sent) {
+        return sent != null && MessageDigest.isEqual(key, sent.getBytes(StandardCharsets.UTF_8));
+    }
+}

@@ -1,0 +1,91 @@
+package shoal.verticles.api.http;
+
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.bus.Local;
+
+/** A request that is answered with an error. Types and codes are OpenAI's; an {@link ErrorForm} writes them for a client. */
+public final class ApiException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    private final int status;
+    private final String code;
+    private final @Nullable String parameter;
+    private final transient Local.@Nullable PromptTooLong overflow;
+
+    private ApiException(
+            int status,
+            String code,
+            @Nullable String parameter,
+            String message,
+            Local.@Nullable PromptTooLong overflow) {
+        super(message);
+        this.status = status;
+        this.code = code;
+        this.parameter = parameter;
+        this.overflow = overflow;
+    }
+
+    public static ApiException of(int status, String code, String message) {
+        return new ApiException(status, code, null, message, null);
+    }
+
+    /** 400: a field is wrong. The message says what it is and what is allowed. */
+    public static ApiException wrong(String parameter, String message) {
+        return new ApiException(400, "invalid_value", parameter, message, null);
+    }
+
+    /** 400: the request as a whole cannot be carried out. */
+    public static ApiException refused(String message) {
+        return of(400, "invalid_request", message);
+    }
+
+    public static ApiException notFound(String message) {
+        return of(404, "not_found", message);
+    }
+
+    /** 503: later it may work. */
+    public static ApiException notReady(String message) {
+        return of(503, "service_unavailable", message);
+    }
+
+    /** Agents match this wording to decide that they must compact their conversation. */
+    public static ApiException tooLong(String parameter, Local.PromptTooLong overflow) {
+        return new ApiException(
+                400,
+                "context_length_exceeded",
+                parameter,
+                "This model's maximum context length is " + overflow.contextLength() + " tokens. However, your "
+                        + parameter + " resulted in " + overflow.promptTokens()
+                        + " tokens. Please reduce the length of the " + parameter + ".",
+                overflow);
+    }
+
+    public int status() {
+        return status;
+    }
+
+    public String code() {
+        return code;
+    }
+
+    public String type() {
+        return switch (status) {
+            case 401 -> "authentication_error";
+            case 403 -> "permission_error";
+            case 404 -> "not_found_error";
+            case 429 -> "rate_limit_error";
+            case 503 -> "service_unavailable_error";
+            default -> status >= 500 ? "server_error" : "invalid_request_error";
+        };
+    }
+
+    /** The field that is wrong, or null. */
+    public @Nullable String parameter() {
+        return parameter;
+    }
+
+    /** The counts of a prompt that is too long; null for any other error. */
+    public Local.@Nullable PromptTooLong overflow() {
+        return overflow;
+    }
+}

@@ -1,0 +1,87 @@
+package shoal.verticles.api.llamacpp;
+
+import static shoal.verticles.api.http.Fields.flag;
+import static shoal.verticles.api.http.Fields.isGiven;
+import static shoal.verticles.api.http.Fields.text;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import shoal.verticles.api.generation.Generator;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Answers {@code /tokenize}, {@code /detokenize} and {@code /props}. @param slots how many requests run at a time */
+public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots) {
+    public void mount(Router router) {
+        router.post("/tokenize").handler(models.to(this::tokenize));
+        router.post("/detokenize").handler(models.to(this::detokenize));
+        router.get("/props")
+                .handler(request -> models.find(request, request.request().getParam("model", ""))
+                        .onFailure(request::fail)
+                        .onSuccess(model -> Replies.write(request, 200, props(model))));
+    }
+
+    private Future<?> tokenize(RoutingContext request, ObjectNode body, ModelCard model) {
+        var prompt = new Local.Prompt.Text(text(body, "", "content"));
+        boolean parseSpecial = !isGiven(body.path("parse_special")) || flag(body, "parse_special");
+        boolean withPieces = flag(body, "with_pieces");
+        return generator
+                .tokenize(() -> new Local.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                .onSuccess(tokens -> {
+                    ObjectNode json = Replies.object();
+                    ArrayNode entries = json.putArray("tokens");
+                    for (int id : tokens.ids()) {
+                        if (withPieces) {
+                            putPiece(
+                                    entries.addObject().put("id", id),
+                                    tokens.vocabulary().apply(id));
+                        } else {
+                            entries.add(id);
+                        }
+                    }
+                    Replies.write(request, 200, json);
+                });
+    }
+
+    /** A part of a character is told as its bytes. */
+    private static void putPiece(ObjectNode entry, byte[] bytes) {
+        String piece = new String(bytes, StandardCharsets.UTF_8);
+        if (Arrays.equals(bytes, piece.getBytes(StandardCharsets.UTF_8))) {
+            entry.put("piece", piece);
+        } else {
+            ArrayNode values = entry.putArray("piece");
+            for (byte value : bytes) {
+                values.add(value & 0xFF);
+            }
+        }
+    }
+
+    private Future<?> detokenize(RoutingContext request, ObjectNode body, ModelCard model) {
+        return generator
+                .tokenize(() -> new Local.Tokenize(
+                        new Local.Prompt.Tokens(Fields.tokenIds(body.path("tokens"), "tokens")), false, false))
+                .onSuccess(tokens -> Replies.write(
+                        request,
+                        200,
+                        Replies.object().put("content", new String(tokens.bytes(), StandardCharsets.UTF_8))));
+    }
+
+    private ObjectNode props(ModelCard model) {
+        ObjectNode json = Replies.object()
+                .put("model_alias", model.name())
+                .put("model_path", model.name())
+                .put("total_slots", slots)
+                .put("chat_template", model.facts().chatTemplate());
+        json.putObject("default_generation_settings").put("n_ctx", model.facts().contextLength());
+        json.putObject("modalities").put("vision", false).put("audio", false);
+        return json;
+    }
+}

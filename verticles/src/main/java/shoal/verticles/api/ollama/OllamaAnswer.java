@@ -1,0 +1,95 @@
+package shoal.verticles.api.ollama;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import shoal.verticles.api.generation.Answer;
+import shoal.verticles.api.generation.Block;
+import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Writes an answer in Ollama's form, in which a tool call comes whole. */
+final class OllamaAnswer implements Answer {
+    private final Answer.Source source;
+    private final boolean chat;
+    private final StringBuilder content = new StringBuilder();
+    private final List<ObjectNode> calls = new ArrayList<>();
+
+    OllamaAnswer(Answer.Source source, boolean chat) {
+        this.source = source;
+        this.chat = chat;
+    }
+
+    @Override
+    public void grew(Choice choice, Block block, String text) {
+        switch (block.kind()) {
+            case TEXT -> say(text);
+            case THOUGHT -> source.send(line(source.model(), chat, "", text, List.of()));
+            case CALL -> {}
+        }
+    }
+
+    @Override
+    public void closed(Block block) {
+        JsonNode arguments = block.arguments();
+        if (arguments != null) {
+            ObjectNode call = Replies.object().put("id", "call_" + block.id());
+            call.putObject("function")
+                    .put("index", calls.size())
+                    .put("name", block.tool())
+                    .set("arguments", arguments);
+            calls.add(call);
+            source.send(line(source.model(), chat, "", "", List.of(call)));
+        } else if (block.kind() == Block.Kind.CALL) {
+            say(block.brokenCall());
+        }
+    }
+
+    private void say(String text) {
+        content.append(text);
+        source.send(line(source.model(), chat, text, "", List.of()));
+    }
+
+    @Override
+    public ObjectNode finish() {
+        Choice choice = source.first();
+        Local.GenerationNews.Ended ended = choice.ended();
+        ObjectNode end = Replies.object()
+                .put("done", true)
+                .put("done_reason", ended.stopped() ? "stop" : "length")
+                .put("total_duration", ended.totalMicros() * 1000)
+                .put("load_duration", 0)
+                .put("prompt_eval_count", choice.accepted().promptTokens())
+                .put("prompt_eval_duration", ended.firstTokenMicros() * 1000)
+                .put("eval_count", ended.tokens())
+                .put("eval_duration", (ended.totalMicros() - ended.firstTokenMicros()) * 1000);
+        source.send(line(source.model(), chat, "", "", List.of()).setAll(end));
+        return line(source.model(), chat, content.toString(), choice.text(Block.Kind.THOUGHT), calls)
+                .setAll(end);
+    }
+
+    @Override
+    public ObjectNode broken(ApiException failure) {
+        return OllamaRoutes.error(failure);
+    }
+
+    static ObjectNode line(String model, boolean chat, String text, String thought, List<ObjectNode> calls) {
+        ObjectNode line = Replies.object()
+                .put("model", model)
+                .put("created_at", Instant.now().toString());
+        ObjectNode message = chat
+                ? line.putObject("message").put("role", "assistant").put("content", text)
+                : line.put("response", text);
+        if (!thought.isEmpty()) {
+            message.put("thinking", thought);
+        }
+        if (!calls.isEmpty()) {
+            message.putArray("tool_calls").addAll(calls);
+        }
+        return line.put("done", false);
+    }
+}

@@ -1,0 +1,76 @@
+package shoal.verticles.api.ollama;
+
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.stream.Stream;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Describes models as Ollama does. */
+final class OllamaModels {
+    /** A swarm knows no date of its file, and never unloads it. Clients need both fields to be dates. */
+    private static final String MODIFIED =
+            Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
+
+    private static final String NEVER = "2200-01-01T00:00:00Z";
+
+    private OllamaModels() {}
+
+    static ObjectNode tags(List<ModelCard> cards) {
+        return listing(cards.stream().map(OllamaModels::entry));
+    }
+
+    static ObjectNode running(List<ModelCard> cards) {
+        return listing(cards.stream()
+                .filter(ModelCard::ready)
+                .map(card -> entry(card)
+                        .put("expires_at", NEVER)
+                        .put("size_vram", 0)
+                        .put("context_length", card.facts().contextLength())));
+    }
+
+    static ObjectNode show(ModelCard card) {
+        Local.ModelFacts facts = card.facts();
+        String family = facts.architecture();
+        ObjectNode json = entry(card)
+                .put("modelfile", "")
+                .put("parameters", "num_ctx " + facts.contextLength())
+                .put("template", facts.chatTemplate());
+        json.putObject("model_info")
+                .put("general.architecture", family)
+                .put("general.basename", card.name())
+                .put(family + ".context_length", facts.contextLength())
+                .put(family + ".block_count", facts.layers())
+                .put(family + ".embedding_length", facts.hidden());
+        return json;
+    }
+
+    private static ObjectNode listing(Stream<ObjectNode> entries) {
+        ObjectNode json = Replies.object();
+        entries.forEach(json.putArray("models")::add);
+        return json;
+    }
+
+    private static ObjectNode entry(ModelCard card) {
+        Local.ModelFacts facts = card.facts();
+        ObjectNode entry = Replies.object()
+                .put("name", card.name())
+                .put("model", card.name())
+                .put("modified_at", MODIFIED)
+                .put("size", facts.sizeBytes())
+                .put("digest", facts.digest());
+        entry.putObject("details")
+                .put("parent_model", "")
+                .put("format", "gguf")
+                .put("family", facts.architecture())
+                .put("parameter_size", "")
+                .put("quantization_level", facts.quantization())
+                .putArray("families")
+                .add(facts.architecture());
+        facts.capabilities().forEach(entry.putArray("capabilities")::add);
+        return entry;
+    }
+}

@@ -1,0 +1,136 @@
+package shoal.verticles.api.ollama;
+
+import static shoal.verticles.api.http.Fields.flag;
+import static shoal.verticles.api.http.Fields.isGiven;
+import static shoal.verticles.api.http.Fields.kind;
+import static shoal.verticles.api.http.Fields.list;
+import static shoal.verticles.api.http.Fields.text;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import shoal.verticles.api.generation.AnswerForm;
+import shoal.verticles.api.generation.ChatBody;
+import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Translates the bodies of {@code /api/chat} and {@code /api/generate}. Ollama's options have llama.cpp's names, as Shoal's do. */
+final class OllamaRequest {
+    private static final int FILL_CONTEXT = -2;
+
+    private OllamaRequest() {}
+
+    static Translation chat(ObjectNode body) {
+        ChatBody chat = settings(body);
+        // Ollama's calls need no ids: results come in the order of the calls.
+        var unanswered = new ArrayDeque<String>();
+        List<JsonNode> messages = list(body, "messages");
+        for (int i = 0; i < messages.size(); i++) {
+            message(chat, messages.get(i), i, unanswered);
+        }
+        return translation(GenerationRequest.chat(chat.json().set("tools", body.path("tools"))), true);
+    }
+
+    private static void message(ChatBody chat, JsonNode message, int index, Deque<String> unanswered) {
+        String path = "messages[" + index + "].";
+        String role = text(message, path, "role");
+        String content = ChatBody.joined(message.path("content"), path + "content");
+        refuse(message, "images", "only texts are understood");
+        switch (role) {
+            case "assistant" -> {
+                chat.thought(ChatBody.joined(message.path("thinking"), path + "thinking"));
+                chat.assistantText(content);
+                unanswered.clear();
+                for (JsonNode call : list(message, "tool_calls")) {
+                    unanswered.add(call.path("id").asString("call_" + index + "_" + unanswered.size()));
+                    chat.call(
+                            unanswered.getLast(),
+                            text(call.path("function"), path + "tool_calls[].function.", "name"),
+                            call.at("/function/arguments"));
+                }
+            }
+            case "tool" -> {
+                ObjectNode result = chat.result(
+                        message.path("tool_call_id")
+                                .asString(Objects.requireNonNullElse(unanswered.poll(), "call_" + index)),
+                        content);
+                if (message.path("tool_name").isString()) {
+                    result.set("name", message.path("tool_name"));
+                }
+            }
+            default -> chat.message(role, content);
+        }
+    }
+
+    /** @param raw whether the prompt is continued as it is, without the chat template */
+    static Translation generate(ObjectNode body, boolean raw) {
+        refuse(body, "images", "only texts are understood");
+        refuse(body, "suffix", "put all text into prompt");
+        refuse(body, "template", "send the finished prompt with raw: true");
+        refuse(body, "context", "send the conversation to /api/chat");
+        ChatBody chat = settings(body);
+        String prompt = text(body, "", "prompt");
+        if (raw) {
+            return translation(
+                    GenerationRequest.of(chat.json(), List.of(new Local.Prompt.Text(prompt)), 0, false), false);
+        }
+        String system = ChatBody.joined(body.path("system"), "system");
+        if (!system.isEmpty()) {
+            chat.message("system", system);
+        }
+        chat.message("user", prompt);
+        return translation(GenerationRequest.chat(chat.json()), false);
+    }
+
+    private static ChatBody settings(ObjectNode body) {
+        JsonNode options = body.path("options");
+        if (isGiven(options) && !options.isObject()) {
+            throw ApiException.wrong("options", "options is " + kind(options) + ", it must be an object");
+        }
+        var chat = new ChatBody(
+                options instanceof ObjectNode given
+                        ? Replies.object().setAll(body).setAll(given)
+                        : body);
+        ObjectNode json = chat.json().put("stream", !isGiven(body.path("stream")) || flag(body, "stream"));
+        json.put(
+                "max_tokens",
+                options.path("num_predict").asInt(0) == FILL_CONTEXT
+                        ? 0
+                        : GenerationRequest.tokenLimit(options, "num_predict", 0));
+        JsonNode think = body.path("think");
+        if (think.isBoolean()) {
+            json.put("reasoning_effort", think.asBoolean() ? "medium" : "none");
+        } else {
+            json.set("reasoning_effort", think);
+        }
+        JsonNode format = body.path("format");
+        if (format.isObject()) {
+            json.set("json_schema", format);
+        } else if (format.asString("").equals("json")) {
+            json.putObject("response_format").put("type", "json_object");
+        } else {
+            refuse(body, "format", "send \"json\" or a JSON schema");
+        }
+        return chat;
+    }
+
+    /** Clients send these fields empty where they do not use them. */
+    private static void refuse(JsonNode parent, String name, String remedy) {
+        JsonNode value = parent.path(name);
+        if (!value.isEmpty() || !value.asString("").isEmpty()) {
+            throw ApiException.wrong(name, name + " is " + kind(value) + ", which is not supported; " + remedy);
+        }
+    }
+
+    private static Translation translation(GenerationRequest request, boolean chat) {
+        return new Translation(
+                request, new AnswerForm("ollama-", Framing.JSON_LINES, source -> new OllamaAnswer(source, chat), null));
+    }
+}

@@ -1,0 +1,100 @@
+package shoal.verticles.api.openai;
+
+import static shoal.verticles.api.http.Fields.flag;
+import static shoal.verticles.api.http.Fields.isGiven;
+import static shoal.verticles.api.http.Fields.kind;
+import static shoal.verticles.api.http.Fields.text;
+
+import java.util.List;
+import java.util.stream.Stream;
+import shoal.verticles.api.generation.AnswerForm;
+import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Reads the bodies of {@code /v1/completions} and {@code /v1/chat/completions}. */
+final class CompletionRequest {
+    private static final int DEFAULT_COMPLETION_TOKENS = 16; // as in OpenAI's API
+
+    private CompletionRequest() {}
+
+    static Translation chat(ObjectNode body) {
+        return translation(body, GenerationRequest.chat(body), true, TextAnswer.Echo.NONE);
+    }
+
+    static Translation completion(ObjectNode body) {
+        if (isGiven(body.path("suffix")) && !text(body, "", "suffix").isEmpty()) {
+            throw ApiException.wrong("suffix", "suffix is not supported; put all text into prompt");
+        }
+        boolean echo = flag(body, "echo");
+        // Evaluation programs ask so for the prompt's scores alone. Without echo, 0 means no limit.
+        boolean promptOnly = echo
+                && body.path("max_tokens").isInt()
+                && body.path("max_tokens").asInt() == 0;
+        if (promptOnly) {
+            body.put("max_tokens", 1);
+        }
+        var request = GenerationRequest.of(body, prompts(body.path("prompt")), DEFAULT_COMPLETION_TOKENS, echo);
+        return translation(
+                body, request, false, echo ? new TextAnswer.Echo(request.prompts(), promptOnly) : TextAnswer.Echo.NONE);
+    }
+
+    private static List<Local.Prompt> prompts(JsonNode prompt) {
+        boolean several =
+                prompt.isArray() && !prompt.isEmpty() && !prompt.get(0).isNumber();
+        return (several ? prompt.valueStream() : Stream.of(prompt))
+                .map(CompletionRequest::prompt)
+                .toList();
+    }
+
+    private static Local.Prompt prompt(JsonNode one) {
+        if (!one.isString() && !one.isArray()) {
+            throw ApiException.wrong(
+                    "prompt", "prompt is " + kind(one) + ", it must be one text, token ids, or a list of either");
+        }
+        return one.isString()
+                ? new Local.Prompt.Text(one.asString())
+                : new Local.Prompt.Tokens(Fields.tokenIds(one, "prompt"));
+    }
+
+    private static Translation translation(
+            ObjectNode body, GenerationRequest request, boolean chat, TextAnswer.Echo echo) {
+        JsonNode stream = body.path("stream_options");
+        boolean resumable = request.stream() && flag(stream, "resumable");
+        if (resumable && !echo.prompts().isEmpty()) {
+            throw ApiException.wrong("echo", "a stream with echo is not resumable; leave one of them out");
+        }
+        var options = new CompletionAnswer.Options(
+                request.stream() && flag(stream, "include_usage"),
+                request.logProbabilities(),
+                request.samplesPerPrompt());
+        return new Translation(request, form(chat, options, echo, resumable));
+    }
+
+    static AnswerForm inherited(JsonNode journal) {
+        return form(
+                flag(journal, "chat"),
+                new CompletionAnswer.Options(flag(journal, "usage"), flag(journal, "chances"), 1),
+                TextAnswer.Echo.NONE,
+                true);
+    }
+
+    private static AnswerForm form(
+            boolean chat, CompletionAnswer.Options options, TextAnswer.Echo echo, boolean resumable) {
+        ObjectNode journal = Replies.object()
+                .put("chat", chat)
+                .put("usage", options.usageInStream())
+                .put("chances", options.logProbabilities());
+        return new AnswerForm(
+                chat ? "chatcmpl-" : "cmpl-",
+                Framing.NUMBERED_EVENTS,
+                source -> chat ? new ChatAnswer(source, options) : new TextAnswer(source, options, echo),
+                resumable ? journal : null);
+    }
+}

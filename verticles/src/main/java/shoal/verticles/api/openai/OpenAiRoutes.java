@@ -1,0 +1,35 @@
+package shoal.verticles.api.openai;
+
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import shoal.verticles.api.generation.Generator;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The routes of OpenAI's API. */
+public record OpenAiRoutes(ModelRouter models, Generator generator) {
+    public void mount(Router router) {
+        var store = new ResponseStore(ResponseStore.CAPACITY);
+        router.post("/v1/chat/completions").handler(models.to(generator.route(CompletionRequest::chat)));
+        router.post("/v1/completions").handler(models.to(generator.route(CompletionRequest::completion)));
+        router.post("/v1/responses")
+                .handler(models.to(generator.route(body -> new ResponseRequest(body, store).translate())));
+        router.get("/v1/models").handler(this::listModels);
+        router.get("/v1/models/:id")
+                .handler(request -> models.find(request, request.pathParam("id"))
+                        .onFailure(request::fail)
+                        .onSuccess(model -> Replies.write(request, 200, model.toJson())));
+        router.get("/v1/shoal/streams/:id").handler(generator::resume);
+        generator.inheritStreams(CompletionRequest::inherited);
+    }
+
+    private void listModels(RoutingContext request) {
+        models.all(request).onFailure(request::fail).onSuccess(cards -> {
+            ObjectNode list = Replies.object().put("object", "list");
+            list.putArray("data").addAll(cards.stream().map(ModelCard::toJson).toList());
+            Replies.write(request, 200, list);
+        });
+    }
+}

@@ -1,0 +1,204 @@
+package shoal.verticles.api.openai;
+
+import java.util.List;
+import shoal.verticles.api.generation.Answer;
+import shoal.verticles.api.generation.Block;
+import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Writes a response of the Responses API: each block is one output item. Thoughts go into the summary, which all clients show. */
+final class ResponseAnswer implements Answer {
+    private final Answer.Source source;
+    private final ResponseRequest request;
+    private final ArrayNode output = JsonMapper.shared().createArrayNode();
+    private int sequence;
+    private int reasoningTokens;
+
+    ResponseAnswer(Answer.Source source, ResponseRequest request) {
+        this.source = source;
+        this.request = request;
+    }
+
+    @Override
+    public void begin() {
+        source.send(event("created").set("response", response("in_progress")));
+        idle();
+    }
+
+    @Override
+    public void idle() {
+        if (source.first().blocks().isEmpty()) {
+            source.send(event("in_progress").set("response", response("in_progress")));
+        }
+    }
+
+    @Override
+    public void opened(Choice choice, Block block) {
+        source.send(
+                event("output_item.added").put("output_index", block.index()).set("item", item(block, false)));
+        switch (block.kind()) {
+            case TEXT -> source.send(event("content_part.added", block).set("part", part(block)));
+            case THOUGHT ->
+                source.send(event("reasoning_summary_part.added", block).set("part", part(block)));
+            case CALL -> {}
+        }
+    }
+
+    @Override
+    public void grew(Choice choice, Block block, String text) {
+        switch (block.kind()) {
+            case TEXT ->
+                source.send(event("output_text.delta", block).put("delta", text).set("logprobs", output.arrayNode()));
+            case THOUGHT ->
+                source.send(event("reasoning_summary_text.delta", block).put("delta", text));
+            case CALL -> {
+                if (!request.tool(block.tool()).custom()) {
+                    source.send(event("function_call_arguments.delta", block).put("delta", text));
+                }
+            }
+        }
+    }
+
+    @Override
+    public void closed(Block block) {
+        ObjectNode item = item(block, true);
+        switch (block.kind()) {
+            case TEXT -> {
+                source.send(event("output_text.done", block)
+                        .put("text", block.text())
+                        .set("logprobs", output.arrayNode()));
+                source.send(event("content_part.done", block).set("part", part(block)));
+            }
+            case THOUGHT -> {
+                source.send(event("reasoning_summary_text.done", block).put("text", block.text()));
+                source.send(event("reasoning_summary_part.done", block).set("part", part(block)));
+            }
+            case CALL -> {
+                if (request.tool(block.tool()).custom()) {
+                    source.send(event("custom_tool_call_input.delta", block).set("delta", item.get("input")));
+                    source.send(event("custom_tool_call_input.done", block).set("input", item.get("input")));
+                } else {
+                    source.send(event("function_call_arguments.done", block)
+                            .put("arguments", block.text())
+                            .set("name", item.get("name")));
+                }
+            }
+        }
+        output.add(item);
+        source.send(event("output_item.done").put("output_index", block.index()).set("item", item));
+    }
+
+    @Override
+    public ObjectNode finish() {
+        Local.GenerationNews.Ended ended = source.first().ended();
+        int prompt = source.first().accepted().promptTokens();
+        String status = ended.stopped() ? "completed" : "incomplete";
+        ObjectNode response = response(status);
+        if (!ended.stopped()) {
+            response.putObject("incomplete_details").put("reason", "max_output_tokens");
+        }
+        ObjectNode usage = response.putObject("usage")
+                .put("input_tokens", prompt)
+                .put("output_tokens", ended.tokens())
+                .put("total_tokens", prompt + ended.tokens());
+        usage.putObject("input_tokens_details").put("cached_tokens", ended.cachedTokens());
+        usage.putObject("output_tokens_details").put("reasoning_tokens", reasoningTokens);
+        request.remember(source.id(), output);
+        source.send(event(status).set("response", response));
+        return response;
+    }
+
+    @Override
+    public void token(Choice choice, List<Local.TokenChance> chances) {
+        if (!choice.blocks().isEmpty() && choice.blocks().getLast().kind() == Block.Kind.THOUGHT) {
+            reasoningTokens++;
+        }
+    }
+
+    @Override
+    public ObjectNode broken(ApiException failure) {
+        ObjectNode response = response("failed");
+        response.putObject("error").put("code", failure.code()).put("message", failure.getMessage());
+        return event("failed").set("response", response);
+    }
+
+    private ObjectNode response(String status) {
+        return Replies.object()
+                .put("id", source.id())
+                .put("object", "response")
+                .put("created_at", source.createdSeconds())
+                .put("model", source.model())
+                .put("status", status)
+                .putNull("error")
+                .putNull("incomplete_details")
+                .set("output", output)
+                .setAll(request.settings());
+    }
+
+    private ObjectNode event(String type) {
+        return Replies.object().put("type", "response." + type).put("sequence_number", sequence++);
+    }
+
+    private ObjectNode event(String type, Block block) {
+        ObjectNode event = event(type).put("item_id", id(block)).put("output_index", block.index());
+        return switch (block.kind()) {
+            case TEXT -> event.put("content_index", 0);
+            case THOUGHT -> event.put("summary_index", 0);
+            case CALL -> event;
+        };
+    }
+
+    private static String id(Block block) {
+        String prefix = switch (block.kind()) {
+            case TEXT -> "msg_";
+            case THOUGHT -> "rs_";
+            case CALL -> "fc_";
+        };
+        return prefix + block.id();
+    }
+
+    private ObjectNode item(Block block, boolean done) {
+        ObjectNode item = Replies.object().put("id", id(block)).put("status", done ? "completed" : "in_progress");
+        ArrayNode parts = done ? item.arrayNode().add(part(block)) : item.arrayNode();
+        return switch (block.kind()) {
+            case TEXT -> item.put("type", "message").put("role", "assistant").set("content", parts);
+            case THOUGHT -> item.put("type", "reasoning").set("summary", parts);
+            case CALL -> call(item, block, done);
+        };
+    }
+
+    private ObjectNode call(ObjectNode item, Block block, boolean done) {
+        ResponseRequest.Tool tool = request.tool(block.tool());
+        JsonNode arguments = block.arguments();
+        item.put("call_id", "call_" + block.id()).put("name", tool.name());
+        if (!tool.namespace().isEmpty()) {
+            item.put("namespace", tool.namespace());
+        }
+        if (done && arguments == null) {
+            item.put("status", "incomplete");
+        }
+        return tool.custom()
+                ? item.put("type", "custom_tool_call")
+                        .put(
+                                "input",
+                                arguments == null
+                                        ? block.text()
+                                        : arguments.path("input").asString(block.text()))
+                : item.put("type", "function_call").put("arguments", block.text());
+    }
+
+    private static ObjectNode part(Block block) {
+        ObjectNode part = Replies.object().put("text", block.text());
+        return block.kind() == Block.Kind.THOUGHT
+                ? part.put("type", "summary_text")
+                : part.put("type", "output_text")
+                        .set("annotations", part.arrayNode())
+                        .set("logprobs", part.arrayNode());
+    }
+}

@@ -1,0 +1,185 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Future;
+import io.vertx.core.Handler;
+import io.vertx.ext.web.RoutingContext;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Contact;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Gives a request to a route of this coordinator, or forwards it to the one that serves the model it names. One event loop. */
+public final class ModelRouter {
+    private final CommandBus bus;
+    private final JsonBodies bodies;
+    private final ApiMetrics metrics;
+    private final Doors doors;
+    private final DoorServer inner;
+
+    /** Answers a request for this coordinator's own model. A failure, thrown or returned, is sent to the client. */
+    @FunctionalInterface
+    public interface Route {
+        Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model);
+    }
+
+    public ModelRouter(CommandBus bus, JsonBodies bodies, ApiMetrics metrics, Doors doors, DoorServer inner) {
+        this.bus = bus;
+        this.bodies = bodies;
+        this.metrics = metrics;
+        this.doors = doors;
+        this.inner = inner;
+    }
+
+    public Handler<RoutingContext> to(Route route) {
+        return to(route, _ -> false);
+    }
+
+    /** @param meansOwn accepts the names that stand for the own model where no model is called so */
+    public Handler<RoutingContext> to(Route route, Predicate<String> meansOwn) {
+        return request -> bodies.read(request)
+                .compose(body -> find(request, body.path("model").asString(""), meansOwn)
+                        .compose(model -> dispatch(request, body, model, route)))
+                .onFailure(request::fail);
+    }
+
+    private Future<?> dispatch(RoutingContext request, ObjectNode body, ModelCard model, Route route) {
+        return swarm().compose(state -> {
+            boolean isOwn = model.name().equals(state.model());
+            if (isOwn && state.accepting()) {
+                return route.answer(request, body, model).mapEmpty();
+            }
+            Future<@Nullable Contact> elsewhere =
+                    isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.name());
+            return elsewhere.compose(there -> there != null
+                    ? forward(request, there)
+                    : Future.failedFuture(ApiException.notReady(
+                            isOwn
+                                    ? state.trouble()
+                                    : "the model '" + model.name()
+                                            + "' is not ready; /health of its coordinator says why")));
+        });
+    }
+
+    private Future<Boolean> forward(RoutingContext request, Contact there) {
+        return doors.handOn(request, there, user(request), _ -> true)
+                .onSuccess(_ -> metrics.answered(request.response().getStatusCode()))
+                .recover(failure -> Future.failedFuture(ApiException.of(
+                        502,
+                        "server_error",
+                        "the coordinator " + there.id().toShortHex() + ", which serves this model, did not answer: "
+                                + failure.getMessage() + "; ask again")));
+    }
+
+    /** Asks the other coordinators in turn, and completes with whether one of them answered the request. */
+    public Future<Boolean> forwardToAny(RoutingContext request) {
+        return others(request).compose(served -> {
+            Future<Boolean> found = Future.succeededFuture(false);
+            for (Contact next :
+                    served.stream().map(Doors.Served::coordinator).distinct().toList()) {
+                found = found.compose(done -> done
+                        ? Future.succeededFuture(true)
+                        : doors.handOn(request, next, user(request), status -> status != 404 && status != 503)
+                                .otherwise(false));
+            }
+            return found;
+        });
+    }
+
+    /** Finds a model, ready or not. An empty name and {@code default} mean the own one. */
+    public Future<ModelCard> find(RoutingContext request, String name) {
+        return find(request, name, _ -> false);
+    }
+
+    private Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansOwn) {
+        return swarm().compose(state -> {
+            if (name.isEmpty() || name.equals("default") || name.equals(state.model())) {
+                return Future.succeededFuture(own(state));
+            }
+            return all(request)
+                    .map(cards -> Stream.concat(
+                                    cards.stream().filter(card -> card.name().equals(name)),
+                                    cards.stream().filter(card -> card.resembles(name)))
+                            .findFirst()
+                            .or(() -> meansOwn.test(name) ? Optional.of(own(state)) : Optional.empty())
+                            .orElseThrow(() -> notServed(name, cards)));
+        });
+    }
+
+    private static ModelCard own(Local.SwarmState state) {
+        ModelCard own = ModelCard.of(state);
+        if (own == null) {
+            throw ApiException.notReady(state.trouble());
+        }
+        return own;
+    }
+
+    private static ApiException notServed(String name, List<ModelCard> served) {
+        String there = served.stream().map(each -> "'" + each.name() + "'").collect(Collectors.joining(", "));
+        return ApiException.of(
+                404,
+                "model_not_found",
+                "the model '" + name + "' is not served here; "
+                        + (served.isEmpty()
+                                ? "no model is yet"
+                                : served.size() == 1 ? "served is " + there : "served are " + there));
+    }
+
+    /** Lists the cluster's models, the own one first. */
+    public Future<List<ModelCard>> all() {
+        return withOwn(doors.models());
+    }
+
+    /** The same for a request; another coordinator is told of the own model only. */
+    public Future<List<ModelCard>> all(RoutingContext request) {
+        return withOwn(others(request));
+    }
+
+    private Future<List<ModelCard>> withOwn(Future<List<Doors.Served>> others) {
+        return others.compose(served -> swarm().map(state -> {
+            var all = new LinkedHashMap<String, ModelCard>();
+            Stream.concat(
+                            Stream.ofNullable(ModelCard.of(state)),
+                            served.stream().map(Doors.Served::card))
+                    .forEach(card -> all.merge(
+                            card.name(),
+                            card,
+                            (first, next) ->
+                                    new ModelCard(first.name(), first.ready() || next.ready(), first.facts())));
+            return List.copyOf(all.values());
+        }));
+    }
+
+    private Future<List<Doors.Served>> others(RoutingContext request) {
+        return isForwarded(request) ? Future.succeededFuture(List.of()) : doors.models();
+    }
+
+    private boolean isForwarded(RoutingContext request) {
+        return inner.user(request.request()) != null;
+    }
+
+    public Future<Local.SwarmState> swarm() {
+        return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false), Local.SwarmState.class);
+    }
+
+    /** Who asks, so that nobody takes the place of all others: the machine that the request comes from. */
+    public String user(RoutingContext request) {
+        String elsewhere = inner.user(request.request());
+        if (elsewhere != null) {
+            return elsewhere;
+        }
+        return request.request().remoteAddress() == null
+                ? ""
+                : String.valueOf(request.request().remoteAddress().hostAddress());
+    }
+}
