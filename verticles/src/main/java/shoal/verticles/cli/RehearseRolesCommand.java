@@ -9,15 +9,12 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import shoal.codec.wire.Role;
-import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
-import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.store.ModelSplitter;
 
 /**
@@ -35,33 +32,18 @@ final class RehearseRolesCommand implements Callable<Integer> {
     @CommandLine.Option(names = "--short-lived", description = "Start the JVM as the demo starts its roles.")
     private boolean shortLived; // Relaunch acts on it.
 
-    private final List<RoleProcess> started = new ArrayList<>();
-    private final List<Thread> threads = new ArrayList<>();
-
     @Override
     public Integer call() throws IOException, InterruptedException {
         Path directory = Files.createTempDirectory("shoal-rehearse-");
-        try {
+        try (var swarm = new LocalSwarm(directory, "shoal " + ShoalCommand.Version.number())) {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
             split(directory.resolve(MODEL), seeds);
-            Path first = directory.resolve(Role.RENDEZVOUS.text());
-            start(Role.RENDEZVOUS, first, "store.seedDirectory=" + seeds);
-            String bootstrap =
-                    "bootstrap=" + RunningNote.read(first).orElseThrow().quic();
-            start(
-                    Role.NODE,
-                    directory.resolve(Role.NODE.text()),
-                    bootstrap,
-                    "torrent.enabled=true",
-                    "compute.device=cpu");
-            ask(start(Role.COORDINATOR, directory.resolve(Role.COORDINATOR.text()), bootstrap, "api.port=0"));
+            start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
+            start(swarm, Role.NODE, "compute.device=cpu");
+            ask(start(swarm, Role.COORDINATOR, "api.port=0"));
             DownloadRehearsal.run(directory);
             return CommandLine.ExitCode.OK;
         } finally {
-            started.reversed().forEach(RoleProcess::end);
-            for (Thread thread : threads) {
-                thread.join(BOUND);
-            }
             CommandPeer.delete(directory);
         }
     }
@@ -76,19 +58,12 @@ final class RehearseRolesCommand implements Callable<Integer> {
         }
     }
 
-    private RoleProcess start(Role role, Path store, String... assignments) throws IOException, InterruptedException {
-        var reader = new ProfileReader();
-        for (String assignment : assignments) {
-            reader.set(assignment);
-        }
-        reader.set("store.directory=" + store);
-        reader.set("cluster.name=rehearsal");
-        reader.set("quic.port=0");
-        var process = new RoleProcess(reader.read(), role, "shoal " + ShoalCommand.Version.number(), false);
-        started.add(process);
-        threads.add(Thread.ofPlatform().name(role.text()).start(() -> run(process)));
-        process.awaitReady(BOUND);
-        return process;
+    private static RoleProcess start(LocalSwarm swarm, Role role, String assignment)
+            throws IOException, InterruptedException {
+        return swarm.start(
+                role,
+                role.text(),
+                reader -> reader.set(assignment).set("cluster.name=rehearsal").set("quic.port=0"));
     }
 
     /** Some answers, as soon as there is somebody to give them. */
@@ -109,16 +84,6 @@ final class RehearseRolesCommand implements Callable<Integer> {
                     Thread.sleep(POLL);
                 }
             }
-        }
-    }
-
-    private static void run(RoleProcess process) {
-        try {
-            process.run(false);
-        } catch (IOException failure) {
-            System.err.println(failure.getMessage());
-        } catch (InterruptedException interrupted) {
-            Thread.currentThread().interrupt();
         }
     }
 }

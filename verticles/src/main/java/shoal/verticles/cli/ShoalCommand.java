@@ -17,6 +17,7 @@ import picocli.CommandLine.Spec;
 final class ShoalCommand implements Runnable {
     /** By the names that stand in their annotations; in the order in which they are listed. */
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
+            entry("up", UpCommand.class),
             entry("demo", DemoCommand.class),
             entry("rendezvous", RoleCommand.Rendezvous.class),
             entry("node", RoleCommand.Node.class),

@@ -13,7 +13,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,8 +63,9 @@ public final class RoleProcess {
     private final Role role;
     private final String software;
     private final boolean events;
-    private final CountDownLatch ready = new CountDownLatch(1);
+    private final CompletableFuture<Boolean> ready = new CompletableFuture<>();
     private final CountDownLatch end = new CountDownLatch(1);
+    private final CompletableFuture<String> served = new CompletableFuture<>();
     private @Nullable ShardStore store;
     private @Nullable StageHost host;
     private @Nullable QuicEndpoint endpoint;
@@ -121,9 +124,20 @@ public final class RoleProcess {
 
     /** Waits until it can be talked to. @throws IOException if that takes longer */
     public void awaitReady(Duration bound) throws IOException, InterruptedException {
-        if (!ready.await(bound.toMillis(), TimeUnit.MILLISECONDS)) {
-            throw new IOException("the " + role.text() + " was not up within " + bound.toSeconds() + " s");
+        try {
+            ready.get(bound.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException late) {
+            throw new IOException("the " + role.text() + " was not up within " + bound.toSeconds() + " s", late);
         }
+    }
+
+    CompletableFuture<Boolean> ready() {
+        return ready;
+    }
+
+    /** Completes with the model's name when a coordinator first takes requests. */
+    CompletableFuture<String> served() {
+        return served;
     }
 
     private void watchStandardInput() {
@@ -208,6 +222,7 @@ public final class RoleProcess {
         if (role == Role.NODE && opened.list().isEmpty()) {
             bus.tell(Addresses.STEP, new Local.Step(1, "starts without shard files"));
         }
+        bus.listen(Addresses.SWARM_READY, Local.SwarmReady.class, news -> served.complete(news.model()));
         joined.onMemberLost(node -> bus.tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
         bus.listen(Addresses.DEVICE_LOST, Local.DeviceLost.class, gone -> {
             LOG.error("{}; this node ends, others take over", gone.message());
@@ -237,7 +252,7 @@ public final class RoleProcess {
             }
             told.emit("ready", fields);
         }
-        ready.countDown();
+        ready.complete(true);
     }
 
     /** The bound address as this machine itself reaches it. */

@@ -1,0 +1,114 @@
+package shoal.verticles.cli;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.codec.wire.Role;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.LocalSwarm;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.launcher.Signals;
+
+/** Serves models on this machine: a rendezvous, a node, and a coordinator for each model, all in one process. */
+@Command(
+        name = "up",
+        description = "Serve models on this machine, with a chat page and the HTTP API.",
+        mixinStandardHelpOptions = true)
+final class UpCommand implements Callable<Integer> {
+    @Parameters(arity = "1..*", paramLabel = "MODEL", description = Models.HELP)
+    private List<String> names = List.of();
+
+    @Option(
+            names = "--port",
+            paramLabel = "N",
+            description = "api.port: TCP port of the page and the API (default: 8080), 0 for any free one.")
+    private @Nullable Integer port;
+
+    @Option(
+            names = "--store",
+            paramLabel = "DIR",
+            description = "Where the roles keep their files (default: ${DEFAULT-VALUE}).")
+    private Path store = Path.of("models_cache", "up");
+
+    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
+    private List<String> assignments = List.of();
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        var checked = new ProfileReader();
+        apply(checked);
+        if (!checked.read().api().enabled()) {
+            throw new ProfileException("up needs api.enabled. Leave that key out.");
+        }
+        var files = new ArrayList<Path>();
+        for (String name : names) {
+            files.add(Models.resolve(name));
+        }
+        if (System.getProperty(Main.LEVEL_SET) == null) {
+            Main.logLevel("warn");
+        }
+        for (String signal : List.of("INT", "TERM")) {
+            Signals.on(signal, () -> {
+                Main.logLevel("off"); // Each role would report the end of the others as a loss.
+                Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
+            });
+        }
+        try (SeedLinks seeds = SeedLinks.create(store, files);
+                var swarm = new LocalSwarm(store, "shoal " + ShoalCommand.Version.number())) {
+            System.out.println("starting …");
+            List<RoleProcess> coordinators = start(swarm, seeds);
+            String api = Objects.requireNonNull(coordinators.getFirst().api());
+            String page = api.substring(0, api.lastIndexOf('/'));
+            System.out.printf(
+                    Locale.ROOT,
+                    "%n  chat in a browser      %s%n  OpenAI's clients       %s%n  Anthropic's, Ollama's  %s%n%n",
+                    page,
+                    api,
+                    page);
+            for (RoleProcess coordinator : coordinators) {
+                System.out.println("ready: " + Main.printable(swarm.awaitServing(coordinator)));
+            }
+            System.out.println("Ctrl-C ends it.");
+            swarm.awaitFailure();
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    private List<RoleProcess> start(LocalSwarm swarm, SeedLinks seeds) throws IOException, InterruptedException {
+        String folder = seeds.folder().toString();
+        swarm.start(Role.RENDEZVOUS, "rendezvous", reader -> {
+            reader.option("MODEL", "store.seedDirectory", folder);
+            apply(reader);
+        });
+        swarm.start(Role.NODE, "node", reader -> {
+            reader.option("MODEL", "store.lookIn", List.of(folder));
+            apply(reader);
+        });
+        var coordinators = new ArrayList<RoleProcess>();
+        for (String model : seeds.names()) {
+            coordinators.add(swarm.start(Role.COORDINATOR, "coordinator" + coordinators.size(), reader -> {
+                reader.option("MODEL", "coordinator.model", model);
+                apply(reader);
+                if (!coordinators.isEmpty()) {
+                    reader.set("api.host=127.0.0.1").set("api.port=0"); // The first one forwards to it.
+                }
+            }));
+        }
+        return coordinators;
+    }
+
+    private void apply(ProfileReader reader) {
+        RoleCommand.option(reader, "--port", "api.port", port);
+        assignments.forEach(reader::set);
+    }
+}

@@ -1,0 +1,117 @@
+package shoal.verticles.launcher;
+
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Role;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.ShippedProfile;
+
+/** Runs several roles in this process, each with its shipped profile. The rendezvous comes first, and the others join it. */
+public final class LocalSwarm implements AutoCloseable {
+    private static final Duration END_BOUND = Duration.ofSeconds(10);
+
+    private final Path directory;
+    private final String software;
+    private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
+    private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
+    private @Nullable Endpoint bootstrap;
+
+    /** @param directory gets one store for each role */
+    public LocalSwarm(Path directory, String software) {
+        this.directory = directory;
+        this.software = software;
+    }
+
+    /**
+     * Starts a role and waits until it is up.
+     *
+     * @param name of its store
+     * @param settings changes its profile
+     */
+    public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings)
+            throws IOException, InterruptedException {
+        var reader = new ProfileReader()
+                .file(ShippedProfile.write(role.text(), Files.createDirectories(directory)))
+                .set("cluster.drainSeconds=0"); // All roles end together, so nobody is left to take work over.
+        if (!isFree(reader.read().quic().port())) {
+            reader.set("quic.port=0");
+        }
+        if (bootstrap != null) {
+            reader.set("bootstrap=" + bootstrap);
+        }
+        settings.accept(reader);
+        Path store = directory.resolve(name);
+        var process = new RoleProcess(reader.storeDirectory(store).read(), role, software, false);
+        running.put(process, Thread.ofPlatform().name(name).start(() -> {
+            try {
+                process.run(false);
+            } catch (IOException | InterruptedException | RuntimeException | LinkageError failure) {
+                failed.completeExceptionally(failure);
+            }
+        }));
+        await(process.ready());
+        if (role == Role.RENDEZVOUS) {
+            bootstrap = RunningNote.read(store).orElseThrow().quic();
+        }
+        return process;
+    }
+
+    /** The rendezvous' address, by which further nodes join. */
+    public Endpoint bootstrap() {
+        return Objects.requireNonNull(bootstrap);
+    }
+
+    /** Waits until a coordinator takes requests, and returns its model's name. */
+    public String awaitServing(RoleProcess coordinator) throws IOException, InterruptedException {
+        return await(coordinator.served());
+    }
+
+    /** Waits for as long as all roles run. */
+    public void awaitFailure() throws IOException, InterruptedException {
+        await(failed);
+    }
+
+    private <T> T await(CompletableFuture<T> event) throws IOException, InterruptedException {
+        try {
+            CompletableFuture.anyOf(failed, event).get();
+            return event.get();
+        } catch (ExecutionException failure) {
+            switch (failure.getCause()) {
+                case IOException cause -> throw cause;
+                case RuntimeException cause -> throw cause;
+                case null, default -> throw new IllegalStateException(failure);
+            }
+        }
+    }
+
+    private static boolean isFree(int port) {
+        try (var _ = new DatagramSocket(port, InetAddress.getLoopbackAddress())) {
+            return true;
+        } catch (IOException taken) {
+            return false;
+        }
+    }
+
+    @Override
+    public void close() {
+        running.reversed().keySet().forEach(RoleProcess::end);
+        try {
+            for (Thread thread : running.values()) {
+                thread.join(END_BOUND);
+            }
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}
