@@ -2,6 +2,7 @@ package shoal.codec.pipeline;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -9,8 +10,8 @@ import shoal.codec.wire.Slice;
 
 /**
  * Cuts what is ready into micro-batches of like length. Tokens of those who wait for their next one come first, an equal share in each
- * micro-batch; beside them goes a part of one prompt, short enough that nobody waits for more than it. A sequence is in one micro-batch
- * at a time, but for the parts of a prompt that has the stages for itself, which follow one another.
+ * micro-batch; beside them goes a part of one prompt, which {@link PartSizing} keeps so short that the step takes less than twice as long.
+ * A sequence is in one micro-batch at a time, but for the parts of a prompt, which follow one another.
  */
 final class Batching {
     /** While nothing is known about times. */
@@ -22,6 +23,15 @@ final class Batching {
     /** From here on, guesses pay. */
     private static final int SLOW_LINK_MICROS = 3000;
 
+    /** A pause between two parts is negligible if a part takes so many times as long. */
+    private static final int NEGLIGIBLE = 100;
+
+    /** A refill of more positions takes turns with other work. */
+    private static final int LONG_REFILL = 8 * MOST_CHUNK;
+
+    /** Answers too short to be measured hold a prompt up for so many steps at most. */
+    private static final int MOST_UNMEASURED = 4;
+
     private static final int[] NONE = {};
 
     private final Residents residents;
@@ -32,6 +42,13 @@ final class Batching {
     private @Nullable Group refill;
     private int stages = 1;
     private long turn;
+    private boolean hasPart;
+    private double stepMicros;
+    private int unmeasured;
+    private boolean refillYields;
+
+    /** What the last part that had a micro-batch for itself took. */
+    private long partMicros = Long.MAX_VALUE;
 
     Batching(Residents residents, CostModel cost, Drafting drafting) {
         this.residents = residents;
@@ -47,20 +64,42 @@ final class Batching {
         return List.copyOf(slices);
     }
 
-    List<Sequence> sequences() {
-        return List.copyOf(sequences);
+    /** What was chosen last, as it goes out. */
+    MicroBatch batch(int number, long nowNanos, long patienceNanos) {
+        var batch = new MicroBatch(number, slices(), List.copyOf(sequences), refill, nowNanos, patienceNanos);
+        batch.hasPart = hasPart;
+        batch.stepMicros = stepMicros;
+        return batch;
     }
 
-    @Nullable Group refill() {
-        return refill;
+    /** @param micros that it took through all stages, without waiting for other micro-batches */
+    void learn(MicroBatch batch, List<Integer> busyMicros, double micros) {
+        if (!batch.hasPart) {
+            batch.sequences.forEach(sequence -> sequence.step.measured(micros));
+            return;
+        }
+        PartSizing sizing = batch.sequences.getLast().sizing;
+        int tokens = batch.slices.getLast().tokenCount();
+        if (batch.slices.size() == 1) {
+            int slowest = Collections.max(busyMicros);
+            sizing.tookAlone(tokens, slowest);
+            partMicros = tokens > LEAST_CHUNK ? slowest : partMicros;
+        } else if (batch.stepMicros > 0) {
+            sizing.tookBeside(tokens, micros - batch.stepMicros);
+            batch.sequences.forEach(sequence -> sequence.step.sharedWithPart());
+        }
     }
 
     /**
      * Micro-batches that are to be under way: one per stage, and one more where what lies between the stages takes longer than a
-     * micro-batch more, or where prompts alone are computed.
+     * micro-batch more, or where prompts alone are computed. A single stage gets no second part unless that saves time, because a new
+     * request would wait for both.
      */
     int limit() {
-        return decoding() == 0 || cost.isKnown() && cost.fixedMicros() < cost.betweenMicros() ? stages + 1 : stages;
+        boolean oneMore = decoding() == 0
+                ? stages > 1 || partMicros < NEGLIGIBLE * cost.betweenMicros()
+                : cost.isKnown() && cost.fixedMicros() < cost.betweenMicros();
+        return oneMore ? stages + 1 : stages;
     }
 
     /** Sequences whose next token is awaited. */
@@ -76,21 +115,36 @@ final class Batching {
 
     /** Fills slices and sequences with what stages that took over lack. @return false if nothing does */
     boolean nextRefill() {
+        clear();
+        return fillUp();
+    }
+
+    /** Whether the last micro-batch was part of a refill so long that others should not queue behind all of it. */
+    boolean refillYields() {
+        return refillYields;
+    }
+
+    private void clear() {
         slices.clear();
         sequences.clear();
         refill = null;
-        return fillUp();
+        hasPart = false;
+        stepMicros = 0;
     }
 
     /** Fills slices and sequences with what is to be computed next. @return false if nothing is ready */
     boolean next(int limit) {
-        if (nextRefill()) {
-            return true;
-        }
+        return refillYields ? nextWork(limit) || nextRefill() : nextRefill() || nextWork(limit);
+    }
+
+    private boolean nextWork(int limit) {
+        clear();
+        refillYields = false;
         int decoding = decoding();
         int share = Math.min(Math.ceilDiv(decoding, limit), Slice.MAX_SLICES - 1);
         decode(share, decoding > stages ? 0 : window());
-        prefill(decoding, share);
+        expectStep();
+        prefill(decoding);
         return !slices.isEmpty();
     }
 
@@ -157,60 +211,90 @@ final class Batching {
                 plain.parent());
     }
 
-    private void prefill(int decoding, int share) {
-        int prompts = 0;
-        Sequence last = null;
-        for (Sequence sequence : inTurn()) {
-            if (sequence.decodes()) {
-                continue;
-            }
-            if (sequence.inFlight == 0) {
-                add(sequence, slice(sequence, chunk(sequence, decoding, share)));
+    /** Adds a part of the prompt whose turn it is. */
+    private void prefill(int decoding) {
+        List<Sequence> ready = inTurn();
+        boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
+        for (Sequence sequence : ready) {
+            int tokens = sequence.unsent() == 0 ? 0 : answering ? beside(sequence) : alone(sequence);
+            if (tokens > 0) {
+                add(sequence, slice(sequence, tokens));
+                hasPart = true;
                 return;
             }
-            prompts++;
-            last = sequence;
-        }
-        if (decoding == 0 && prompts == 1 && last != null && last.dispatched < last.size()) {
-            add(last, slice(last, chunk(last, 0, 0)));
         }
     }
 
     private static Slice slice(Sequence sequence, int most) {
         int from = sequence.dispatched;
         int to = Math.min(sequence.size(), from + most);
+        boolean sample = to == sequence.size();
+        if (!sequence.scores.areComplete()) {
+            int known = sequence.scores.size();
+            sample = from >= known;
+            to = Math.min(to, sample ? from + Math.min(sequence.unsent(), PromptScores.MOST_PART) : known);
+        }
         Sequence parent = sequence.parent;
         long begunFrom = parent != null && sequence.inFlight == 0 ? parent.id() : 0;
-        return new Slice(sequence.id(), from, to - from, to == sequence.size(), List.of(), begunFrom);
+        return new Slice(sequence.id(), from, to - from, sample, List.of(), begunFrom);
     }
 
-    /** Tokens of a part of a prompt. Beside tokens that others wait for, a micro-batch takes at most about twice as long for it. */
-    private int chunk(Sequence sequence, int decoding, int share) {
+    /** Tokens of a part while others wait for their next token; 0 if the prompt sits this micro-batch out. */
+    private int beside(Sequence prompt) {
+        if (prompt.size() <= LEAST_CHUNK) {
+            return LEAST_CHUNK; // It delays one step, and cutting it up would delay several.
+        }
+        if (sequences.isEmpty()) {
+            return 0; // A micro-batch of its own would read all weights once more, ahead of the next step.
+        }
+        if (stepMicros > 0) {
+            return prompt.sizing.beside(stepMicros, sequences.size());
+        }
+        return unmeasured % MOST_UNMEASURED == 0 ? sequences.size() : 0;
+    }
+
+    /** Looks up what the chosen decode steps take. If none of them knows, they go without a part and are measured. */
+    private void expectStep() {
+        double sum = 0;
+        int known = 0;
+        for (Sequence answer : sequences) {
+            if (answer.step.isKnown()) {
+                sum += answer.step.micros();
+                known++;
+            }
+        }
+        if (known > 0) {
+            stepMicros = sum / known;
+            unmeasured = 0;
+        } else if (!sequences.isEmpty()) {
+            unmeasured++;
+        }
+    }
+
+    /** Tokens of a part while nobody waits for a next token. */
+    private int alone(Sequence prompt) {
         if (!cost.isKnown()) {
             return FIRST_CHUNK;
         }
-        if (decoding > 0) {
-            return rounded(cost.fixedMicros() / cost.perTokenMicros() + share);
-        }
-        return stages == 1 ? MOST_CHUNK : sequence.nextPart(this::parts);
+        int most = prompt.sizing.alone();
+        return stages == 1 || most < MOST_CHUNK || !prompt.scores.areComplete() ? most : prompt.nextPart(this::parts);
     }
 
     private int[] parts(int tokens) {
         return PromptParts.cut(tokens, cost.stages(), LEAST_CHUNK, MOST_CHUNK);
     }
 
-    private static int rounded(double tokens) {
-        long pages = Math.round(tokens / PagePool.PAGE_POSITIONS);
-        return Math.clamp(pages * PagePool.PAGE_POSITIONS, LEAST_CHUNK, MOST_CHUNK);
-    }
-
-    /** Positions that stages that took over lack, of as many sequences as lack them in the same stages. */
+    /** Positions that stages that took over lack, of as many sequences as lack them in the same stages. Short sequences go first. */
     private boolean fillUp() {
-        int tokens = 0;
+        var lacking = new ArrayList<Sequence>();
         for (Sequence sequence : residents.active()) {
-            if (sequence.putBack || sequence.isRefilled() || sequence.refillDispatched == sequence.computed) {
-                continue;
+            if (!sequence.putBack && !sequence.isRefilled() && sequence.refillDispatched != sequence.computed) {
+                lacking.add(sequence);
             }
+        }
+        lacking.sort(Comparator.comparingInt(sequence -> sequence.computed - sequence.refillDispatched));
+        int tokens = 0;
+        for (Sequence sequence : lacking) {
             Group group = sequence.refill.getFirst();
             if (refill != null && !refill.equals(group)) {
                 continue;
@@ -218,6 +302,7 @@ final class Batching {
             refill = group;
             int count = Math.min(sequence.computed - sequence.refillDispatched, MOST_CHUNK - tokens);
             add(sequence, refilling(sequence, count));
+            refillYields = sequence.computed - sequence.fromCopies() > LONG_REFILL;
             tokens += count;
             if (tokens == MOST_CHUNK || slices.size() == Slice.MAX_SLICES) {
                 break;

@@ -10,7 +10,8 @@ final class CostModel {
 
     private final CostLine slowest = new CostLine();
     private List<CostLine> stages = List.of();
-    private int seen;
+    private long seen;
+    private int inWindow;
     private double leastBetween = Double.MAX_VALUE;
     private double leastBetweenBefore = Double.MAX_VALUE;
 
@@ -19,8 +20,9 @@ final class CostModel {
      *
      * @param micros that each stage took
      * @param betweenMicros between dispatch and return, without the time that stages computed on it
+     * @param queued whether it is a part that may have waited behind others; a long prompt of such parts must not pass for a slow link
      */
-    void learn(int tokens, List<Integer> micros, long betweenMicros) {
+    void learn(int tokens, List<Integer> micros, long betweenMicros, boolean queued) {
         if (micros.size() != stages.size()) {
             stages = Stream.generate(CostLine::new).limit(micros.size()).toList();
         }
@@ -31,7 +33,8 @@ final class CostModel {
         }
         slowest.learn(tokens, most);
         leastBetween = Math.min(leastBetween, Math.max(0, betweenMicros));
-        if (++seen % WINDOW == 0) {
+        seen++;
+        if (!queued && ++inWindow % WINDOW == 0) {
             leastBetweenBefore = leastBetween;
             leastBetween = Double.MAX_VALUE;
         }

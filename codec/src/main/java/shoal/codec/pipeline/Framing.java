@@ -54,7 +54,7 @@ final class Framing {
         Scheduler.Request request = sequence.request;
         to.add(new Effect.Send(new Frame.OpenSequence(
                 pipeline, epoch, 0, sequence.id(), request.promptSize(), sequence.samplingState, request.sampling())));
-        if (request.sampling().needsHistory()) {
+        if (request.sampling().needsHistory() || !sequence.scores.areComplete()) {
             for (int from = 0; from < sequence.size(); from += BatchHead.MAX_TOKENS) {
                 int end = Math.min(sequence.size(), from + BatchHead.MAX_TOKENS);
                 to.add(new Effect.Send(

@@ -19,6 +19,15 @@ final class MicroBatch {
     long deadlineNanos;
     final int tokens;
 
+    /** How long it may take once those before it are back. */
+    final long patienceNanos;
+
+    /** Whether its last slice is a part of a prompt. All others are decode steps. */
+    boolean hasPart;
+
+    /** What its decode steps were expected to take without the part; 0 if that was not known. */
+    double stepMicros;
+
     /** Whether no stage had anything else to do while it was under way. */
     boolean alone;
 
@@ -27,19 +36,35 @@ final class MicroBatch {
         return sequences.isEmpty();
     }
 
+    /** The mean position of the slices' tokens, with which the cost of attention grows. */
+    static int depth(List<Slice> slices) {
+        long positions = 0;
+        int count = 0;
+        for (Slice slice : slices) {
+            positions += (long) slice.tokenCount() * (slice.firstPosition() + slice.tokenCount() / 2);
+            count += slice.tokenCount();
+        }
+        return (int) (positions / count);
+    }
+
+    boolean scores() {
+        return slices.getLast().scores(sequences.getLast().request.promptSize());
+    }
+
     MicroBatch(
             int number,
             List<Slice> slices,
             List<Sequence> sequences,
             @Nullable Group refill,
             long sentNanos,
-            long deadlineNanos) {
+            long patienceNanos) {
         this.number = number;
         this.slices = slices;
         this.sequences = sequences;
         this.refill = refill;
         this.sentNanos = sentNanos;
-        this.deadlineNanos = deadlineNanos;
+        this.patienceNanos = patienceNanos;
+        this.deadlineNanos = sentNanos + patienceNanos;
         this.tokens = slices.stream().mapToInt(Slice::tokenCount).sum();
     }
 }

@@ -9,7 +9,7 @@ import java.util.Map;
 
 /**
  * Whether a stage of one pipeline computes much slower than it used to: the median of its last micro-batches is several times that of
- * those before. Micro-batches are compared with those of about as many tokens. A node that was slow from the beginning is the planner's
+ * those before. Micro-batches are compared with those of like size and depth. A node that was slow from the beginning is the planner's
  * matter, not this one's. Another pipeline needs another pace: there the node may have other layers.
  */
 public final class Pace {
@@ -23,7 +23,7 @@ public final class Pace {
 
     private static final long LEAST_MICROS = 20_000;
 
-    private record Key(int stage, int sizeClass) {}
+    private record Key(int stage, StageLoad.Shape shape) {}
 
     /** What was measured of late, and before that; microseconds. */
     private static final class Measured {
@@ -52,7 +52,7 @@ public final class Pace {
             long moreMicros = load.busyMicros(stage) - micros[stage];
             tokens[stage] = load.tokens(stage);
             micros[stage] = load.busyMicros(stage);
-            if (!first && moreTokens > 0 && isSlow(stage, (int) moreTokens, moreMicros)) {
+            if (!first && moreTokens > 0 && isSlow(stage, load.lastShape(), moreMicros)) {
                 slow.add(stage);
             }
         }
@@ -62,11 +62,10 @@ public final class Pace {
     /**
      * One micro-batch was computed.
      *
-     * @param tokens in it
      * @param micros that the stage computed
      */
-    boolean isSlow(int stage, int tokens, long micros) {
-        var key = new Key(stage, 32 - Integer.numberOfLeadingZeros(tokens));
+    boolean isSlow(int stage, StageLoad.Shape shape, long micros) {
+        var key = new Key(stage, shape);
         Measured of = measured.computeIfAbsent(key, _ -> new Measured());
         of.late.add(Math.max(0, micros));
         if (of.late.size() > LATE) {

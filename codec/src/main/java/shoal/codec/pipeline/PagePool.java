@@ -58,6 +58,15 @@ final class PagePool {
         }
     }
 
+    /** How many of a sequence's pages, from an index on, no other sequence holds. Shared pages are always its first ones. */
+    static int unshared(List<Page> pages, int from) {
+        int first = pages.size();
+        while (first > from && pages.get(first - 1).holders == 1) {
+            first--;
+        }
+        return pages.size() - first;
+    }
+
     /** Holds these no longer. */
     void release(List<Page> pages) {
         for (Page page : pages) {

@@ -1,74 +1,56 @@
 package shoal.codec.pipeline;
 
-import java.util.HashMap;
-import java.util.Map;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which sequence begins with which tokens: by a chain of hashes over blocks of as many tokens as a page has. A hash only finds; the
- * tokens themselves are compared.
+ * Finds the sequence whose keys and values cover the longest prefix of a new one. The stages hold a few hundred sequences at most, so it
+ * compares the tokens of each.
  */
 final class PrefixIndex {
-    private static final long PRIME = 0x9e3779b97f4a7c15L;
-
-    private final Map<Long, Sequence> byChain = new HashMap<>();
+    private final Set<Sequence> holders = new LinkedHashSet<>();
 
     /** A sequence, and how many of its first positions can be had from it. */
     record Match(Sequence parent, int positions) {}
 
-    /** Notes the whole blocks that are computed by now. */
+    /** The stages hold the computed positions of this sequence. */
     void note(Sequence sequence) {
-        int blocks = sequence.computed / PagePool.PAGE_POSITIONS;
-        while (sequence.indexed.size() < blocks) {
-            int block = sequence.indexed.size();
-            long chain = chain(block == 0 ? 0 : sequence.indexed.getLast(), sequence, block);
-            sequence.indexed.add(chain);
-            byChain.putIfAbsent(chain, sequence);
+        if (sequence.computed >= PagePool.PAGE_POSITIONS) {
+            holders.add(sequence);
         }
+    }
+
+    boolean has(Sequence sequence) {
+        return holders.contains(sequence);
     }
 
     /** Nobody can begin as a copy of it any more. */
     void forget(Sequence sequence) {
-        for (long chain : sequence.indexed) {
-            byChain.remove(chain, sequence);
-        }
-        sequence.indexed.clear();
+        holders.remove(sequence);
     }
 
-    /** The longest common beginning in whole blocks that leaves at least one token to compute. */
+    /** The longest common prefix in whole pages that leaves at least one token to compute. Among equals the latest sequence wins. */
     @Nullable Match find(Sequence wanted) {
         Match best = null;
-        long chain = 0;
-        for (int block = 0; (block + 1) * PagePool.PAGE_POSITIONS < wanted.size(); block++) {
-            chain = chain(chain, wanted, block);
-            Sequence holder = byChain.get(chain);
-            if (holder == null || holder == wanted) {
-                break;
-            }
-            int positions = (block + 1) * PagePool.PAGE_POSITIONS;
-            if (holder.computed >= positions && !holder.putBack && isEqual(holder, wanted, positions)) {
+        for (Sequence holder : holders) {
+            int positions = reusable(holder, wanted) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
+            if (positions > 0 && (best == null || positions >= best.positions())) {
                 best = new Match(holder, positions);
             }
         }
         return best;
     }
 
-    private static boolean isEqual(Sequence one, Sequence other, int positions) {
-        for (int i = 0; i < positions; i++) {
-            if (one.token(i) != other.token(i)) {
-                return false;
-            }
+    private static int reusable(Sequence holder, Sequence wanted) {
+        if (holder.putBack || !holder.isRefilled()) {
+            return 0;
         }
-        return true;
-    }
-
-    private static long chain(long before, Sequence sequence, int block) {
-        long hash = before ^ PRIME;
-        int from = block * PagePool.PAGE_POSITIONS;
-        for (int i = from; i < from + PagePool.PAGE_POSITIONS; i++) {
-            hash = (hash ^ sequence.token(i)) * PRIME;
-            hash ^= hash >>> 29;
-        }
-        return hash;
+        int common = holder.commonPrefix(wanted);
+        int positions = Math.min(common, Math.min(holder.computed, wanted.size() - 1));
+        // A reused position gives no logits, so the score of the token after it must be known already.
+        return wanted.scores.areComplete()
+                ? positions
+                : Math.min(positions, wanted.scores.knownWith(holder.scores, common));
     }
 }

@@ -1,7 +1,6 @@
 package shoal.codec.pipeline;
 
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +25,7 @@ final class Residents {
     /** Over, but what is under way is not back yet, or somebody is about to begin as a copy. */
     private final LinkedHashSet<Sequence> ending = new LinkedHashSet<>();
 
-    private final LinkedHashSet<Sequence> kept = new LinkedHashSet<>();
+    private final KeptSequences kept = new KeptSequences();
     private final List<Long> released = new ArrayList<>();
     private long reused;
 
@@ -61,7 +60,10 @@ final class Residents {
             int shared = match == null ? 0 : match.positions() / PagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
             int needed = PagePool.pagesOf(next.size() + growth) - shared;
-            if (isOvercommitted() || !makeRoom(needed, parent)) {
+            if (isOvercommitted()) {
+                return;
+            }
+            if (!makeRoom(needed, parent) && !fitsInPlaceOf(parent, shared, needed)) {
                 if (!active.isEmpty() || !ending.isEmpty() || parent == null) {
                     return;
                 }
@@ -73,11 +75,30 @@ final class Residents {
             queue.begin(next);
             if (parent != null && match != null) {
                 begin(next, parent, match.positions());
+                if (pool.free() < needed) {
+                    retire(parent);
+                }
             }
             pool.grow(next.pages, next.size());
             next.active = true;
             active.add(next);
         }
+    }
+
+    /** Whether the pages suffice once a kept parent gives up those after the common prefix. */
+    private boolean fitsInPlaceOf(@Nullable Sequence parent, int shared, int needed) {
+        return parent != null
+                && kept.contains(parent)
+                && parent.children == 0
+                && pool.free() + PagePool.unshared(parent.pages, shared) >= needed;
+    }
+
+    /** Its pages count as free at once. The stages drop them when the child's first part, which forks it, is back. */
+    private void retire(Sequence parent) {
+        kept.remove(parent);
+        index.forget(parent);
+        pool.release(parent.pages);
+        ending.add(parent);
     }
 
     private void begin(Sequence child, Sequence parent, int positions) {
@@ -86,6 +107,9 @@ final class Residents {
         parent.children++;
         child.computed = positions;
         child.dispatched = positions;
+        child.cached = positions;
+        child.scores.copyFrom(parent.scores, positions);
+        child.sizing.inherit(parent.sizing);
         reused += positions;
         if (kept.remove(parent)) {
             kept.add(parent); // used last
@@ -103,14 +127,20 @@ final class Residents {
 
     /** Lets kept sequences go until so many pages are free. */
     private boolean makeRoom(int pages, @Nullable Sequence spared) {
-        for (Iterator<Sequence> oldest = kept.iterator(); pool.free() < pages && oldest.hasNext(); ) {
-            Sequence sequence = oldest.next();
-            if (sequence != spared && sequence.children == 0) {
-                oldest.remove();
-                release(sequence);
+        while (pool.free() < pages) {
+            if (!evict(spared)) {
+                return false;
             }
         }
-        return pool.free() >= pages;
+        return true;
+    }
+
+    private boolean evict(@Nullable Sequence spared) {
+        Sequence victim = kept.evict(spared);
+        if (victim != null) {
+            release(victim);
+        }
+        return victim != null;
     }
 
     /**
@@ -186,20 +216,16 @@ final class Residents {
     }
 
     private void keepOrRelease(Sequence sequence) {
-        int blocks = sequence.indexed.size();
-        if (!sequence.whole || blocks == 0 || maxKept == 0) {
+        if (!sequence.whole || !index.has(sequence) || !sequence.isRefilled() || maxKept == 0) {
             release(sequence);
             return;
         }
+        // A cancelled prompt has reserved pages that it never filled.
+        pool.release(sequence.pages.subList(PagePool.pagesOf(sequence.computed), sequence.pages.size()));
+        sequence.scores.trim();
         kept.add(sequence);
-        if (kept.size() > maxKept) {
-            for (Sequence oldest : kept) {
-                if (oldest.children == 0) {
-                    kept.remove(oldest);
-                    release(oldest);
-                    return;
-                }
-            }
+        if (kept.size() > maxKept && !evict(sequence)) {
+            evict(null);
         }
     }
 
@@ -260,7 +286,7 @@ final class Residents {
         for (Sequence sequence : List.copyOf(active)) {
             settle(sequence);
         }
-        for (Sequence sequence : List.copyOf(kept)) {
+        for (Sequence sequence : kept.all()) {
             kept.remove(sequence);
             release(sequence);
         }

@@ -36,6 +36,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** and this beside it. */
     private static final long LEAST_PATIENCE_NANOS = Duration.ofSeconds(2).toNanos();
 
+    /** Times may have been measured at position 0. For a deadline, attention is taken to add as much again every so many positions. */
+    private static final double DEPTH_OF_DOUBLING = 256;
+
     /** Micro-batches that stages are sent before a token has passed them. */
     private static final int MAX_AHEAD = 32;
 
@@ -50,6 +53,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @param endTokens ids that end the generation; they are not emitted
      * @param maxRecoveries how often stages may be lost
      * @param user generations of one user share what others leave
+     * @param scorePrompt whether {@link Effect.PromptRead} is to have the log probabilities of the prompt's tokens
      */
     public record Request(
             long session,
@@ -60,7 +64,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             Set<Integer> endTokens,
             Sampling sampling,
             int maxRecoveries,
-            String user) {
+            String user,
+            boolean scorePrompt) {
         public Request {
             requireRange("prompt tokens", promptSize, 1, tokens.size());
             requireRange("tokens", tokens.size(), promptSize, Frame.Activation.MAX_POSITION);
@@ -68,8 +73,25 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             if (session == CANARY) {
                 throw new IllegalArgumentException("session is 0, allowed is any other number");
             }
+            if (scorePrompt && tokens.size() > promptSize) {
+                throw new IllegalArgumentException("a prompt can be scored only before its first token is generated");
+            }
             tokens = List.copyOf(tokens);
             endTokens = Set.copyOf(endTokens);
+        }
+
+        /** One whose prompt is not scored. */
+        public Request(
+                long session,
+                List<Integer> tokens,
+                int promptSize,
+                SamplingState state,
+                int maxTokens,
+                Set<Integer> endTokens,
+                Sampling sampling,
+                int maxRecoveries,
+                String user) {
+            this(session, tokens, promptSize, state, maxTokens, endTokens, sampling, maxRecoveries, user, false);
         }
     }
 
@@ -126,6 +148,14 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
         /** To every stage. */
         record Release(Frame.Release release) implements Effect {}
+
+        /**
+         * Comes once, before a generation's first token, if there is something to tell.
+         *
+         * @param cached first tokens of the prompt whose keys and values were reused
+         * @param scores of each token of the prompt but the first, if they were asked for
+         */
+        record PromptRead(long session, int cached, List<Frame.SampledToken> scores) implements Effect {}
 
         /** One more token for whoever asked. */
         record Emit(long session, int token, float logProbability, List<TokenLogprob> top, SamplingState state)
@@ -243,6 +273,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.Cancel(long session) -> {
                 Sequence sequence = sequences.get(session);
                 if (sequence != null) {
+                    sequence.whole = true; // A client that gave up often asks the same again.
                     fail(sequence, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
                 }
             }
@@ -377,7 +408,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 List.of(),
                 null,
                 nowNanos,
-                nowNanos + settings.stall().toNanos());
+                settings.stall().toNanos());
         underWay.put(canary.number, canary);
         framing.canary(canary, settings.canaryToken(), ready.epoch(), stages, effects);
     }
@@ -426,6 +457,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (batch == null) {
             return; // an older epoch's, or a repeated one
         }
+        for (MicroBatch other : underWay.values()) {
+            if (other.number - batch.number > 0) { // It has waited behind this one.
+                other.deadlineNanos = Math.max(other.deadlineNanos, nowNanos + other.patienceNanos);
+            }
+        }
         if (batch.isCanary()) {
             state = State.RUNNING;
             news.add(new Effect.Proven(result.epoch()));
@@ -465,11 +501,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         long sum = result.busyMicros().stream().mapToLong(Integer::longValue).sum();
         long between = (nowNanos - batch.sentNanos) / 1000 - sum;
-        cost.learn(batch.tokens, result.busyMicros(), between);
+        cost.learn(batch.tokens, result.busyMicros(), between, batch.hasPart && !batch.alone);
+        batching.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));
         if (batch.alone && batch.tokens == 1) {
             hops.add(between, stages + 1);
         }
-        load.add(batch.tokens, result.busyMicros());
+        load.add(batch.tokens, MicroBatch.depth(batch.slices), batch.scores(), result.busyMicros());
     }
 
     private void refilled(Sequence sequence, Slice slice) {
@@ -491,7 +528,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (slice.parent() != 0) {
             residents.detach(sequence);
         }
-        if (sequence.over || !slice.sample()) {
+        boolean scores = slice.scores(sequence.request.promptSize());
+        if (scores && !sequence.over) {
+            scored(sequence, slice, tokens);
+        }
+        if (sequence.over || !slice.sample() || scores) {
             sequence.computed = slice.end() - slice.drafted().size();
             residents.computed(sequence);
             return;
@@ -511,6 +552,24 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
+    /** A last stage that predates scoring samples one token for such a slice, which tells it apart. */
+    private void scored(Sequence sequence, Slice slice, List<Frame.SampledToken> scores) {
+        boolean fit = scores.size() == slice.tokenCount();
+        for (int i = 0; fit && i < scores.size(); i++) {
+            int position = slice.firstPosition() + 1 + i;
+            fit = scores.get(i).position() == position && scores.get(i).token() == sequence.token(position);
+        }
+        if (fit) {
+            scores.forEach(sequence.scores::add);
+        } else {
+            fail(
+                    sequence,
+                    ErrorCode.UNSUPPORTED,
+                    "the node with the last layers is too old to give log probabilities of a prompt."
+                            + " Update Shoal there, or ask without echo");
+        }
+    }
+
     /** How many drafted tokens were what the last stage chose; -1 if the token behind them is missing. */
     private static int rightlyDrafted(Sequence sequence, Slice slice, List<Frame.SampledToken> tokens) {
         for (int i = 0; i < tokens.size(); i++) {
@@ -526,6 +585,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void take(Sequence sequence, Frame.SampledToken sampled) {
+        if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
+            news.add(new Effect.PromptRead(sequence.id(), sequence.cached, sequence.scores.all()));
+        }
         if (sequence.request.endTokens().contains(sampled.token())) {
             finish(sequence, Frame.StopReason.EOS);
             return;
@@ -611,7 +673,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      */
     private void refillAhead(long nowNanos) {
         Epoch now = epoch;
-        while (now != null && underWay.size() < MAX_AHEAD && batching.nextRefill()) {
+        while (now != null
+                && underWay.size() < (batching.refillYields() ? MAX_AHEAD / 4 : MAX_AHEAD)
+                && batching.nextRefill()) {
             dispatch(now, nowNanos);
         }
     }
@@ -633,18 +697,20 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void dispatch(Epoch now, long nowNanos) {
-        Group group = batching.refill();
         List<Slice> slices = batching.slices();
-        List<Sequence> chosen = batching.sequences();
-        int tokens = slices.stream().mapToInt(Slice::tokenCount).sum();
-        var batch = new MicroBatch(nextNumber++, slices, chosen, group, nowNanos, deadline(tokens, nowNanos));
+        MicroBatch batch = batching.batch(nextNumber++, nowNanos, patienceNanos(slices));
         batch.alone = underWay.isEmpty();
-        underWay.values().forEach(other -> other.alone = false);
+        for (MicroBatch ahead : underWay.values()) {
+            ahead.alone = false;
+            if (ahead.deadlineNanos != Long.MAX_VALUE) { // A short step cannot overtake a long part.
+                batch.deadlineNanos = Math.max(batch.deadlineNanos, ahead.deadlineNanos);
+            }
+        }
         underWay.put(batch.number, batch);
         for (int i = 0; i < slices.size(); i++) {
-            Sequence sequence = chosen.get(i);
+            Sequence sequence = batch.sequences.get(i);
             sequence.inFlight++;
-            if (group != null) {
+            if (batch.refill != null) {
                 sequence.refillDispatched = slices.get(i).end();
             } else {
                 sequence.dispatched = slices.get(i).end();
@@ -657,12 +723,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         framing.work(batch, now, stages, effects);
     }
 
-    private long deadline(int tokens, long nowNanos) {
+    private long patienceNanos(List<Slice> slices) {
+        long stall = settings.stall().toNanos();
         if (!cost.isKnown() || state == State.TRYING) {
-            return nowNanos + settings.stall().toNanos();
+            return stall;
         }
-        double ahead = cost.micros(tokens) * (stages + underWay.size()) + cost.betweenMicros();
-        return nowNanos + LEAST_PATIENCE_NANOS + (long) (PATIENCE * 1000 * ahead);
+        int tokens = slices.stream().mapToInt(Slice::tokenCount).sum();
+        double nanos = PATIENCE * 1000 * (cost.micros(tokens) * (stages + underWay.size()) + cost.betweenMicros());
+        double forDepth = Math.min(stall, nanos * MicroBatch.depth(slices) / DEPTH_OF_DOUBLING);
+        return LEAST_PATIENCE_NANOS + (long) (nanos + forDepth);
     }
 
     private void tellReleased() {

@@ -14,9 +14,9 @@ import shoal.codec.wire.SamplingState;
 final class Sequence {
     final Scheduler.Request request;
     final List<PagePool.Page> pages = new ArrayList<>();
-
-    /** Chain hashes of its whole blocks under which it stands in the index. */
-    final List<Long> indexed = new ArrayList<>();
+    final PromptScores scores;
+    final PartSizing sizing = new PartSizing();
+    final StepTime step = new StepTime();
 
     private int[] tokens;
     private int size;
@@ -26,6 +26,9 @@ final class Sequence {
     int computed;
 
     int dispatched;
+
+    /** First positions that came from another sequence's pages. */
+    int cached;
 
     /** Micro-batches under way that it is in. */
     int inFlight;
@@ -52,7 +55,7 @@ final class Sequence {
     boolean putBack;
     /** Whether the last stage knows how to sample. */
     boolean told;
-    /** The end came by itself, so that what was computed may serve others. */
+    /** It ended without a failure, so what was computed may serve others. */
     boolean whole;
 
     /** When it was last in a micro-batch, counted. */
@@ -74,6 +77,7 @@ final class Sequence {
         this.tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();
         this.size = tokens.length;
         this.samplingState = request.state();
+        this.scores = new PromptScores(request);
     }
 
     long id() {
@@ -101,6 +105,12 @@ final class Sequence {
             part.add(tokens[i]);
         }
         return part;
+    }
+
+    /** How many first tokens are the same in both. */
+    int commonPrefix(Sequence other) {
+        int differs = Arrays.mismatch(tokens, 0, size, other.tokens, 0, other.size);
+        return differs < 0 ? size : differs;
     }
 
     int[] toArray() {
@@ -138,6 +148,16 @@ final class Sequence {
     /** Only the last token is to be computed, and all before it is there. */
     boolean decodes() {
         return computed == size - 1;
+    }
+
+    /** Tokens that can go out as parts now. The last token of a scored prompt is none of them: it goes as a decode step. */
+    int unsent() {
+        return decodes() ? 0 : size - dispatched - (scores.areComplete() ? 0 : 1);
+    }
+
+    /** Its last part is under way, and decode steps will follow. */
+    boolean decodesSoon() {
+        return unsent() == 0 && request.maxTokens() - generated() > 1;
     }
 
     boolean isRefilled() {
@@ -180,6 +200,7 @@ final class Sequence {
     /** The stages know nothing of it any more. */
     void forget() {
         computed = 0;
+        cached = 0;
         dispatched = 0;
         refill = List.of();
         refilled = 0;

@@ -8,6 +8,16 @@ public final class StageLoad {
     private long[] busyMicros = new long[0];
     private long[] tokens = new long[0];
     private long[] batches = new long[0];
+    private Shape last = Shape.of(1, 0, false);
+
+    /** Micro-batches of one shape cost about the same: their tokens and their depth agree within a factor of two. */
+    record Shape(int sizeClass, int depthClass, boolean scores) {
+        private static final int SHALLOW = 256;
+
+        static Shape of(int tokens, int depth, boolean scores) {
+            return new Shape(Integer.highestOneBit(tokens), Integer.highestOneBit(depth / SHALLOW), scores);
+        }
+    }
 
     /** @param fresh stages of which nothing is known */
     void reset(int stages, Set<Integer> fresh) {
@@ -24,12 +34,17 @@ public final class StageLoad {
         }
     }
 
-    void add(int batchTokens, List<Integer> micros) {
+    void add(int batchTokens, int depth, boolean scores, List<Integer> micros) {
+        last = Shape.of(batchTokens, depth, scores);
         for (int stage = 0; stage < busyMicros.length; stage++) {
             busyMicros[stage] += micros.get(stage);
             tokens[stage] += batchTokens;
             batches[stage]++;
         }
+    }
+
+    Shape lastShape() {
+        return last;
     }
 
     public int stages() {

@@ -9,7 +9,7 @@ import java.util.List;
  *
  * @param session the sequence; never 0 but for the token that tries a pipeline
  * @param firstPosition of the first token in its sequence, from 0
- * @param sample whether a token is to be chosen behind the last one
+ * @param sample whether a token is to be chosen behind the last one; but see {@link #scores}
  * @param drafted what the tokens behind the first one are, where they are a guess: a token is chosen behind each, as long as the guess
  *     was right; empty for none
  * @param parent of a sequence that begins here as a copy of another one's first positions, up to firstPosition; 0 for none
@@ -52,6 +52,11 @@ public record Slice(
     /** Of a sequence that stands on its own. */
     public Slice(long session, int firstPosition, int tokenCount, boolean sample) {
         this(session, firstPosition, tokenCount, sample, List.of(), 0);
+    }
+
+    /** Whether it asks for the log probability of the token after each of its own: it samples, but the next token is still the prompt's. */
+    public boolean scores(int promptSize) {
+        return sample && end() < promptSize;
     }
 
     /** The position behind the last one. */

@@ -24,7 +24,9 @@ final class PaceTest {
             int tokens = random.nextInt(4) == 0 ? random.nextInt(1, 64) : 1;
             long micros = tokens * random.nextLong(10_000, 30_000);
             boolean outlier = random.nextInt(20) == 0;
-            assertFalse(pace.isSlow(0, tokens, outlier ? 10 * micros : micros), "seed " + seed);
+            assertFalse(
+                    pace.isSlow(0, StageLoad.Shape.of(tokens, 0, false), outlier ? 10 * micros : micros),
+                    "seed " + seed);
         }
     }
 
@@ -34,11 +36,12 @@ final class PaceTest {
         RandomGenerator random = Simulation.of(seed).random("times", 0);
         var pace = new Pace();
         for (int i = 0; i < 200; i++) {
-            assertFalse(pace.isSlow(0, 1, random.nextLong(10_000, 15_000)), "seed " + seed);
+            assertFalse(
+                    pace.isSlow(0, StageLoad.Shape.of(1, 0, false), random.nextLong(10_000, 15_000)), "seed " + seed);
         }
         int noticed = -1;
         for (int i = 0; i < 2 * Pace.LATE; i++) {
-            if (pace.isSlow(0, 1, random.nextLong(100_000, 200_000))) {
+            if (pace.isSlow(0, StageLoad.Shape.of(1, 0, false), random.nextLong(100_000, 200_000))) {
                 assertTrue(noticed < 0, "seed " + seed);
                 noticed = i;
             }
@@ -50,10 +53,10 @@ final class PaceTest {
     void whatIsQuickAnywayIsNeverSlow() {
         var pace = new Pace();
         for (int i = 0; i < 100; i++) {
-            assertFalse(pace.isSlow(0, 1, 10));
+            assertFalse(pace.isSlow(0, StageLoad.Shape.of(1, 0, false), 10));
         }
         for (int i = 0; i < 100; i++) {
-            assertFalse(pace.isSlow(0, 1, 10_000));
+            assertFalse(pace.isSlow(0, StageLoad.Shape.of(1, 0, false), 10_000));
         }
     }
 
@@ -62,12 +65,12 @@ final class PaceTest {
     void namesTheStageThatBecameSlow() {
         var load = new StageLoad();
         load.reset(3, Set.of());
-        load.add(1000, List.of(1, 1, 1));
+        load.add(1000, 0, false, List.of(1, 1, 1));
         var pace = new Pace();
         var slow = new ArrayList<Integer>();
         for (int i = 0; i < 100; i++) {
             slow.addAll(pace.look(load));
-            load.add(1, List.of(10_000, i < 50 ? 10_000 : 100_000, 10_000));
+            load.add(1, 0, false, List.of(10_000, i < 50 ? 10_000 : 100_000, 10_000));
         }
         assertEquals(List.of(1), slow);
     }

@@ -47,10 +47,11 @@ class SchedulerSimTest {
             prompt.addAll(world.randomPrompt(1 + dice.nextInt(dice.nextInt(5) == 0 ? 90 : 10)));
             int maxTokens = 1 + dice.nextInt(30);
             boolean looksBack = dice.nextInt(3) == 0;
+            boolean scored = dice.nextInt(3) == 0;
             String user = "user " + dice.nextInt(3);
             world.simulation.after(
                     Duration.ofMillis(dice.nextInt(200)),
-                    () -> world.submit(session, prompt, maxTokens, looksBack, user));
+                    () -> world.submit(session, prompt, maxTokens, looksBack, user, scored));
             if (dice.nextInt(6) == 0) {
                 boolean gone = dice.nextBoolean();
                 world.simulation.after(Duration.ofMillis(210 + dice.nextInt(200)), () -> {
@@ -104,6 +105,7 @@ class SchedulerSimTest {
     @Test
     void theStageBeforeSendsItsLogAgain() {
         var world = new ServingWorld(1, 3, ServingWorld.settings(8, 0));
+        world.endTokens = Set.of();
         world.start();
         for (int i = 1; i <= 4; i++) {
             world.submit(i, world.randomPrompt(200), 40, false, "user");
@@ -381,15 +383,15 @@ class SchedulerSimTest {
 
     @Test
     void aCancelledGenerationIsDroppedWithinOneStep() {
-        var world = new ServingWorld(8, 2, ServingWorld.settings(4, 4));
+        var world = new ServingWorld(8, 2, ServingWorld.settings(4, 0));
         world.endTokens = Set.of();
         world.start();
         world.submit(1, world.randomPrompt(400), 100, false, "user");
         world.submit(2, world.randomPrompt(10), 10_000, false, "user");
         world.runUntil(() -> world.answers.get(2L).tokens.size() > 30);
         int sent = world.batchSizes.size();
-        world.cancel(2);
         world.cancel(1);
+        world.cancel(2);
         world.runUntil(() -> world.scheduler.pagesUsed() == 0);
         assertEquals(sent, world.batchSizes.size(), "work after the cancel");
         world.check("cancelled");

@@ -33,6 +33,13 @@ final class ServingWorld {
     int pages = 1 << 20;
     int fixedMicros = 1000;
     int tokenMicros = 100;
+
+    /** What a token costs a stage for each position before it. */
+    double attentionMicros;
+
+    /** A stage takes longer by up to this share. */
+    double noise;
+
     int hopMicros = 100;
     double loss;
     double rightGuesses = 0.7;
@@ -58,7 +65,10 @@ final class ServingWorld {
     int recoveries;
     int mostUnderWay;
     long prefillTokens;
+    int slowStages;
+    int longestStageMicros;
 
+    private final Pace pace = new Pace();
     private final int stages;
     private final SimMachine<Scheduler.Input, Scheduler.Effect> driver;
     private final StageModel[] machines;
@@ -77,6 +87,8 @@ final class ServingWorld {
         final List<Long> times = new ArrayList<>();
         String end = "";
         long endNanos;
+        int cached;
+        final List<Float> scores = new ArrayList<>();
 
         Answer(Scheduler.Request request) {
             this.request = request;
@@ -143,14 +155,31 @@ final class ServingWorld {
     }
 
     Answer submit(long session, List<Integer> prompt, int maxTokens, boolean looksBack, String user) {
+        return submit(session, prompt, maxTokens, looksBack, user, false);
+    }
+
+    Answer submit(long session, List<Integer> prompt, int maxTokens, boolean looksBack, String user, boolean scored) {
         Sampling sampling =
                 looksBack ? Sampling.GREEDY.withPenalties(new Sampling.Penalties(64, 1.5f, 0, 0)) : Sampling.GREEDY;
         var request = new Scheduler.Request(
-                session, prompt, prompt.size(), SamplingState.START, maxTokens, endTokens, sampling, 1000, user);
+                session,
+                prompt,
+                prompt.size(),
+                SamplingState.START,
+                maxTokens,
+                endTokens,
+                sampling,
+                1000,
+                user,
+                scored);
         var answer = new Answer(request);
         answers.put(session, answer);
         driver.feed(new Scheduler.Input.Submit(request));
         return answer;
+    }
+
+    StageModel lastStage() {
+        return machines[stages - 1];
     }
 
     void cancel(long session) {
@@ -252,6 +281,12 @@ final class ServingWorld {
                     toStage(-1, slot, release);
                 }
             }
+            case Scheduler.Effect.PromptRead read -> {
+                Answer answer = answers.get(read.session());
+                assertEquals(List.of(), answer.tokens, "tokens before the prompt was read");
+                answer.cached = read.cached();
+                read.scores().forEach(score -> answer.scores.add(score.logProbability()));
+            }
             case Scheduler.Effect.Emit(long session, int token, float _, List<?> _, SamplingState _) -> {
                 Answer answer = answers.get(session);
                 assertEquals("", answer.end, "a token after the end of " + session);
@@ -291,6 +326,9 @@ final class ServingWorld {
     private void end(long session, String how) {
         Answer answer = answers.get(session);
         assertEquals("", answer.end, "a second end of " + session);
+        if (answer.request.scorePrompt() && (how.equals("EOS") || !answer.tokens.isEmpty())) {
+            assertEquals(StageModel.scores(answer.request.tokens(), stages), answer.scores, "scores of " + session);
+        }
         answer.end = how;
         answer.endNanos = simulation.nowNanos();
     }
@@ -309,10 +347,9 @@ final class ServingWorld {
                         machine.take(frame, 0, next -> toStage(slot, slot + 1, next), this::toCoordinator);
                         return;
                     }
-                    int tokens = frame instanceof Frame.TokenBatch batch
-                            ? batch.head().tokenCount()
-                            : ((Frame.Activation) frame).head().tokenCount();
-                    int micros = fixedMicros + tokenMicros * tokens;
+                    int micros = micros(
+                            frame instanceof Frame.TokenBatch batch ? batch.head() : ((Frame.Activation) frame).head());
+                    longestStageMicros = Math.max(longestStageMicros, micros);
                     busyUntil[slot] = Math.max(busyUntil[slot], simulation.nowNanos()) + 1000L * micros;
                     simulation.at(busyUntil[slot], () -> {
                         if (machine.alive) {
@@ -321,6 +358,14 @@ final class ServingWorld {
                     });
                 },
                 now);
+    }
+
+    private int micros(BatchHead head) {
+        double micros = fixedMicros;
+        for (Slice slice : head.slices()) {
+            micros += slice.tokenCount() * (tokenMicros + attentionMicros * (slice.firstPosition() + slice.end()) / 2);
+        }
+        return (int) (noise == 0 ? micros : micros * (1 + random.nextDouble(noise)));
     }
 
     private void toCoordinator(Frame frame) {
@@ -332,6 +377,7 @@ final class ServingWorld {
                         case Frame.TokensSampled result -> {
                             underWay.remove(result.microBatch());
                             driver.feed(new Scheduler.Input.Done(result));
+                            slowStages += pace.look(scheduler.load()).size();
                         }
                         case Frame.StageFailed failure -> {
                             underWay.remove(failure.microBatch());
@@ -384,6 +430,6 @@ final class ServingWorld {
     }
 
     void runUntil(BooleanSupplier condition) {
-        simulation.runUntil(condition, Duration.ofMinutes(30));
+        simulation.runUntil(condition, Duration.ofHours(3));
     }
 }

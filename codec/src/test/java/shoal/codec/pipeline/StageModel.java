@@ -16,7 +16,7 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
 /**
- * A machine that runs one stage of an invented model: the output at a position is a hash of all inputs up to it, so a key or value that
+ * A machine that runs one stage of an invented model: the output at a position is a chained hash of all inputs up to it, so a key or value that
  * is missing, stale or another sequence's shows in the tokens. What it decides it decides with the real ledger and the real log.
  */
 final class StageModel {
@@ -30,6 +30,7 @@ final class StageModel {
     final int slot;
     final int stages;
     boolean alive = true;
+    boolean knowsScoring = true;
     int batches;
 
     /** What it was sent of the stage that it stands by for: inputs of each session. */
@@ -177,8 +178,7 @@ final class StageModel {
             own.subList(slice.firstPosition(), own.size()).clear();
             int from = out.position();
             for (int i = 0; i < slice.tokenCount(); i++) {
-                own.add(rows.get(row++));
-                out.putLong(output(slot, own));
+                out.putLong(append(slot, own, rows.get(row++)));
             }
             if (!isLast()) {
                 log.write(
@@ -236,6 +236,19 @@ final class StageModel {
                 unknown.add(slice.session());
                 continue;
             }
+            if (knowsScoring && slice.scores(how.promptSize())) {
+                if (history.size() <= slice.end()) {
+                    unknown.add(slice.session());
+                    continue;
+                }
+                for (int position = slice.firstPosition() + 1; position <= slice.end(); position++) {
+                    long logits = out.getLong((end - slice.end() + position - 1) * ROW_BYTES);
+                    int token = history.get(position);
+                    tokens.add(new Frame.SampledToken(
+                            slice.session(), position, token, score(logits, token), List.of(), SamplingState.START));
+                }
+                continue;
+            }
             for (int i = 0; i <= slice.drafted().size(); i++) {
                 long logits = out.getLong((end - slice.drafted().size() + i - 1) * ROW_BYTES);
                 int token;
@@ -261,8 +274,31 @@ final class StageModel {
 
     // -------------------------------------------------------------------------------- the model, as it should be
 
-    private static long output(int slot, List<Long> inputs) {
-        return mix(inputs.hashCode() * 31L + inputs.size(), slot);
+    /** Adds a position to what a stage holds of a sequence, and gives its output. */
+    private static long append(int slot, List<Long> held, long input) {
+        held.add(mix(held.isEmpty() ? slot : held.getLast(), input + held.size()));
+        return held.getLast();
+    }
+
+    private static float score(long output, int token) {
+        return -(mix(output, token) >>> 44);
+    }
+
+    /** The log probability of each token but the first, computed in one piece. */
+    static List<Float> scores(List<Integer> prompt, int stages) {
+        List<Long> rows = prompt.stream().map(Integer::longValue).toList();
+        for (int stage = 0; stage < stages; stage++) {
+            var held = new ArrayList<Long>();
+            for (long row : rows) {
+                append(stage, held, row);
+            }
+            rows = held;
+        }
+        var scores = new ArrayList<Float>();
+        for (int position = 1; position < prompt.size(); position++) {
+            scores.add(score(rows.get(position - 1), prompt.get(position)));
+        }
+        return scores;
     }
 
     private static int token(long output, List<Integer> history) {
@@ -289,8 +325,7 @@ final class StageModel {
             for (; fed < tokens.size(); fed++) {
                 value = tokens.get(fed);
                 for (int stage = 0; stage < stages; stage++) {
-                    inputs.get(stage).add(value);
-                    value = output(stage, inputs.get(stage));
+                    value = append(stage, inputs.get(stage), value);
                 }
             }
             int token = token(value, request.sampling().needsHistory() ? tokens : List.of());

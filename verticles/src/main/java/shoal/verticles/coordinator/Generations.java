@@ -69,6 +69,14 @@ final class Generations implements Served.Wires {
 
     /** Who hears a generation. */
     interface Listener {
+        /** Whether it wants the log probabilities of the prompt's tokens. */
+        default boolean wantsScores() {
+            return false;
+        }
+
+        /** As {@link Scheduler.Effect.PromptRead}. */
+        default void promptRead(int cached, List<Frame.SampledToken> scores) {}
+
         /** With what the token behind the next one is chosen; told before each. */
         default void state(SamplingState next) {}
 
@@ -190,7 +198,8 @@ final class Generations implements Served.Wires {
                 model.tokenizer().endOfGeneration(),
                 sampling,
                 recoveries,
-                user);
+                user,
+                listener.wantsScores());
         Served served = models.get(model.name());
         if (served != null && through.epoch().compareTo(served.pipeline().epoch()) <= 0) {
             served.submit(request, listener);
@@ -210,6 +219,11 @@ final class Generations implements Served.Wires {
         Served trial = served(model, through);
         trials.add(trial);
         trial.submit(request, new Listener() {
+            @Override
+            public void promptRead(int cached, List<Frame.SampledToken> scores) {
+                listener.promptRead(cached, scores);
+            }
+
             @Override
             public void state(SamplingState next) {
                 listener.state(next);

@@ -242,7 +242,8 @@ final class Requests {
     /** @return whether others may go on with it */
     private boolean begin(Local.StartGeneration request, Sampling sampling, List<Integer> prompt, int maxTokens) {
         String form = request.form();
-        if (form == null || !journal.hasRoom(prompt.size(), maxTokens)) {
+        // The journal has no scores of a prompt, so a successor could not tell such an answer again.
+        if (form == null || request.scorePrompt() || !journal.hasRoom(prompt.size(), maxTokens)) {
             return false;
         }
         desk.write(new Frame.JournalBegun(
@@ -340,6 +341,7 @@ final class Requests {
         private boolean exact = true;
         private int recoveries;
         private int tokens;
+        private int cachedTokens;
         private SamplingState state = SamplingState.START;
         private final boolean inJournal;
         private boolean over;
@@ -357,6 +359,21 @@ final class Requests {
             pipeline = now.pipeline();
             tokenizer = now.model().tokenizer();
             this.decoder = decoder;
+        }
+
+        @Override
+        public boolean wantsScores() {
+            return request.scorePrompt();
+        }
+
+        @Override
+        public void promptRead(int cached, List<Frame.SampledToken> scores) {
+            cachedTokens = cached;
+            if (request.scorePrompt()) {
+                tell(new Local.GenerationNews.PromptScored(scores.stream()
+                        .map(score -> told(score.token(), score.logProbability(), score.top()))
+                        .toList()));
+            }
         }
 
         @Override
@@ -414,7 +431,7 @@ final class Requests {
                     stopped,
                     decoder.stopText(),
                     tokens,
-                    0,
+                    cachedTokens,
                     clock.firstMicros(),
                     clock.totalMicros(),
                     pipeline.runs(),

@@ -394,6 +394,12 @@ final class Served {
             case Effect.Send(Frame frame) -> send(0, frame);
             case Effect.SendAgain(Frame.Replay replay) -> send(replay.head().stage(), replay);
             case Effect.Release(Frame.Release release) -> ways.values().forEach(way -> way.send(release));
+            case Effect.PromptRead read -> {
+                Running generation = running.get(read.session());
+                if (generation != null) {
+                    generation.listener.promptRead(read.cached(), read.scores());
+                }
+            }
             case Effect.Emit emit -> {
                 Running generation = running.get(emit.session());
                 if (generation != null) {

@@ -18,6 +18,7 @@ import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;
 import shoal.codec.pipeline.ReplayLog;
@@ -37,6 +38,9 @@ final class PipelineStage implements AutoCloseable {
 
     /** Micro-batches that are begun and wait for layers. */
     private static final int MAX_WAITING = 64;
+
+    /** Tokens that one micro-batch may score. Each takes a whole row of logits. */
+    private static final int MAX_SCORED = 256;
 
     /** Where attention still costs little beside the weights. */
     private static final int EARLY_POSITIONS = 256;
@@ -295,7 +299,10 @@ final class PipelineStage implements AutoCloseable {
 
     private List<Batch.Slice> slices(BatchHead head) {
         var slices = new ArrayList<Batch.Slice>(head.slices().size());
+        int scored = 0;
         for (Slice slice : head.slices()) {
+            scored += scores(slice) ? slice.tokenCount() : 0;
+            Bounds.requireRange("scored tokens", scored, 0, MAX_SCORED);
             if (slice.parent() != 0) {
                 closeMemory(slice.session());
                 SequenceMemory parent = sequences.get(slice.parent());
@@ -308,17 +315,22 @@ final class PipelineStage implements AutoCloseable {
             SequenceMemory memory = sequences.computeIfAbsent(slice.session(), _ -> stage.openSequence());
             Batch.Wanted wanted = !slice.sample()
                     ? Batch.Wanted.NONE
-                    : slice.drafted().isEmpty() ? Batch.Wanted.LAST : Batch.Wanted.ALL;
-            slices.add(
-                    new Batch.Slice(memory, slice.firstPosition(), slice.tokenCount(), wanted, picks(slice.session())));
+                    : slice.drafted().isEmpty() && !scores(slice) ? Batch.Wanted.LAST : Batch.Wanted.ALL;
+            slices.add(new Batch.Slice(memory, slice.firstPosition(), slice.tokenCount(), wanted, picks(slice)));
         }
         return slices;
     }
 
-    /** How many of the highest logits decide a session's tokens, where the stage can pick them; else 0. */
-    private int picks(long session) {
-        StageSampling sampling = samplings.get(session);
-        int deciding = sampling == null ? 0 : Math.min(sampling.deciding(), stage.outputWidth());
+    private boolean scores(Slice slice) {
+        StageSampling sampling = samplings.get(slice.session());
+        return sampling != null && sampling.scores(slice);
+    }
+
+    /** How many of the highest logits decide a slice's tokens, where the stage can pick them; else 0. */
+    private int picks(Slice slice) {
+        StageSampling sampling = samplings.get(slice.session());
+        int deciding =
+                sampling == null || sampling.scores(slice) ? 0 : Math.min(sampling.deciding(), stage.outputWidth());
         return deciding <= stage.mostPicks() ? deciding : 0;
     }
 
@@ -378,10 +390,16 @@ final class PipelineStage implements AutoCloseable {
             StageSampling sampling = samplings.get(slice.session());
             List<Integer> drafted = slice.drafted();
             int position = slice.end() - drafted.size();
-            int picks = picks(slice.session());
+            int picks = picks(slice);
             long rowBytes = TopLogits.rowBytes(picks, width);
-            if (sampling == null || !sampling.knows(position)) {
+            boolean scores = scores(slice);
+            if (sampling == null || !(scores ? sampling.hasToken(slice.end()) : sampling.knows(position))) {
                 unknown.add(slice.session());
+            } else if (scores) {
+                for (int i = 0; i < slice.tokenCount(); i++) {
+                    MemorySegment.copy(output, FLOAT, at + i * rowBytes, logits, 0, width);
+                    tokens.add(sampling.score(slice.session(), logits, slice.firstPosition() + 1 + i));
+                }
             } else {
                 for (int i = 0; i <= drafted.size(); i++) {
                     Frame.SampledToken token;
@@ -398,7 +416,7 @@ final class PipelineStage implements AutoCloseable {
                     }
                 }
             }
-            at += (1 + drafted.size()) * rowBytes;
+            at += (scores ? slice.tokenCount() : 1 + drafted.size()) * rowBytes;
         }
         return unknown.isEmpty()
                 ? new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens)

@@ -8,7 +8,10 @@ import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
+import shoal.codec.wire.TokenLogprob;
 
 /**
  * How one sequence's tokens are chosen on its last stage: the tokens before, where sampling looks back at them, and the state that goes
@@ -16,6 +19,8 @@ import shoal.codec.wire.SamplingState;
  */
 final class StageSampling {
     private final Sampler sampler;
+    private final Sampler greedy;
+    private final int promptSize;
     private final boolean looksBack;
     private final TokenHistory history;
     private SamplingState state;
@@ -23,6 +28,8 @@ final class StageSampling {
     /** @param tokenizer may be null where sampling needs none */
     StageSampling(Frame.OpenSequence open, @Nullable Tokenizer tokenizer) {
         sampler = tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer);
+        greedy = Sampler.of(Sampling.GREEDY.withLogprobs(open.sampling().logprobs()));
+        promptSize = open.promptSize();
         looksBack = open.sampling().needsHistory();
         history = new TokenHistory(open.promptSize());
         state = open.state();
@@ -47,6 +54,30 @@ final class StageSampling {
     /** Whether all tokens before a position are known, as far as they need to be. */
     boolean knows(int position) {
         return !looksBack || history.size() >= position;
+    }
+
+    boolean scores(Slice slice) {
+        return slice.scores(promptSize);
+    }
+
+    /** Whether the coordinator has told the token at this position. */
+    boolean hasToken(int position) {
+        return position < history.size();
+    }
+
+    /** The log probability of the prompt's token at a position, by the logits of the position before. */
+    Frame.SampledToken score(long session, float[] logits, int position) {
+        int token = history.get(position);
+        Bounds.requireRange("token", token, 0, logits.length - 1);
+        SampledToken best = greedy.sample(logits, position, history, SamplingState.START);
+        double logprob = (double) logits[token] - logits[best.id()] + best.logprob();
+        // A token that is also among the likeliest must have the same value in both places, to the last bit.
+        float told = best.top().stream()
+                .filter(likely -> likely.token() == token)
+                .map(TokenLogprob::logprob)
+                .findFirst()
+                .orElse((float) logprob);
+        return new Frame.SampledToken(session, position, token, told, best.top(), state);
     }
 
     /** As {@link Sampler#deciding}. */

@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.foreign.Arena;
+import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,10 +16,13 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.bridge.generate.GenerationRequest;
@@ -27,6 +32,10 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
@@ -143,8 +152,10 @@ class PipelineStageTest {
         private final ArrayDeque<Input> inputs = new ArrayDeque<>();
         private final Map<Long, List<Integer>> said = new HashMap<>();
         private final Map<Long, String> ended = new HashMap<>();
+        private final Map<Long, Effect.PromptRead> read = new HashMap<>();
         private Epoch epoch = Epoch.FIRST;
         private long now;
+        private float lastLogProbability;
         private int sliced;
         private int drafted;
         private int replayed;
@@ -190,6 +201,10 @@ class PipelineStageTest {
         }
 
         void submit(long session, List<Integer> prompt, Sampling sampling) {
+            submit(session, prompt, sampling, false);
+        }
+
+        void submit(long session, List<Integer> prompt, Sampling sampling, boolean scored) {
             said.put(session, new ArrayList<>());
             inputs.add(new Input.Submit(new Scheduler.Request(
                     session,
@@ -200,7 +215,8 @@ class PipelineStageTest {
                     tokenizer.endOfGeneration(),
                     sampling,
                     10,
-                    "user")));
+                    "user",
+                    scored)));
         }
 
         /** @return false when nothing is left to do */
@@ -226,7 +242,11 @@ class PipelineStageTest {
                         stage.release(release);
                     }
                 }
-                case Effect.Emit emit -> said.get(emit.session()).add(emit.token());
+                case Effect.PromptRead prompt -> read.put(prompt.session(), prompt);
+                case Effect.Emit emit -> {
+                    said.get(emit.session()).add(emit.token());
+                    lastLogProbability = emit.logProbability();
+                }
                 case Effect.Finish(long session, Frame.StopReason reason) -> ended.put(session, reason.name());
                 case Effect.Fail fail -> throw new AssertionError(fail.toString());
                 case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
@@ -397,6 +417,86 @@ class PipelineStageTest {
         var undisturbed = run(MAGNIFIED, type, 1000, 0, 0);
         assertEquals(undisturbed, run(MAGNIFIED, type, 1000, 3, 0));
         assertEquals(undisturbed, run(MAGNIFIED, type, 1000, 3, ALL));
+    }
+
+    @Test
+    void promptScoresAreTheSoftmaxOfOnePassAcrossPartsTheCacheAndFailovers() {
+        List<Integer> first = tokens(SHARED.repeat(4) + "she saw a cat.");
+        List<Integer> second = tokens(SHARED.repeat(3) + "her ball was gone.");
+        try (Loop loop = new Loop(OPEN, ActivationType.F32, 1000, 0)) {
+            loop.submit(1, first, sampling(2).withLogprobs(2), true);
+            loop.submit(2, tokens("Tom said"), sampling(0));
+            for (int lost = 0; lost < STAGES; lost++) {
+                for (int steps = 0; steps < 7; steps++) {
+                    assertTrue(loop.step());
+                }
+                assertEquals(Map.of(), loop.read, "the prompt was read before the failover");
+                loop.takeOver(lost);
+            }
+            while (loop.step()) {}
+            loop.submit(3, second, sampling(3).withLogprobs(2), true);
+            loop.submit(4, first, sampling(2));
+            while (loop.step()) {}
+            assertScores(first, loop.read.get(1L).scores());
+            assertScores(second, loop.read.get(3L).scores());
+            assertTrue(loop.read.get(3L).cached() >= 64);
+            assertEquals(loop.said.get(4L), loop.said.get(1L), "scoring changed the answer");
+        }
+    }
+
+    private static void assertScores(List<Integer> prompt, List<Frame.SampledToken> scores) {
+        assertEquals(prompt.size() - 1, scores.size());
+        try (Stage whole = Architectures.open(
+                        file, new LayerRange(0, LAYERS - 1), new StageSettings(kernels, 512, CacheType.F16));
+                var memory = whole.openSequence();
+                var arena = Arena.ofShared()) {
+            var batch =
+                    Batch.ofTokens(memory, 0, prompt.stream().mapToInt(id -> id).toArray(), Batch.Wanted.ALL);
+            var output = arena.allocate(whole.outputBytes(batch), Long.BYTES);
+            whole.run(batch, output);
+            float[] logits = output.toArray(ValueLayout.JAVA_FLOAT);
+            for (int row = 0; row < scores.size(); row++) {
+                int from = row * whole.outputWidth();
+                var weights = IntStream.range(from, from + whole.outputWidth())
+                        .mapToDouble(at -> Math.exp(logits[at]))
+                        .summaryStatistics();
+                Frame.SampledToken score = scores.get(row);
+                assertEquals(
+                        logits[from + prompt.get(row + 1)] - Math.log(weights.getSum()), score.logProbability(), 1e-4);
+                assertEquals(
+                        Math.log(weights.getMax() / weights.getSum()),
+                        score.top().getFirst().logprob(),
+                        1e-4);
+                assertEquals(2, score.top().size());
+            }
+        }
+    }
+
+    /** The window has 512 positions. The change lies more than that from both ends of the cached prompt. */
+    @Test
+    void aSlidingWindowModelKeepsAllBeforeAChangedToken(@TempDir Path folder) throws Exception {
+        var recipe = new Recipe("windowed", Recipe.Family.GEMMA3, 6, 64, 2, 1, 32, 64, 1024, 2048, 1e6f, 0, 0, 0, true);
+        Path path = folder.resolve("windowed.gguf");
+        RandomModel.write(recipe, FileType.Q8_0, false, 1, path, _ -> {});
+        var settings = new StageSettings(kernels, 2048, CacheType.F16);
+        List<Integer> before = new Random(1).ints(1200, 3, 1024).boxed().toList();
+        var changed = new ArrayList<>(before.subList(0, 640));
+        changed.set(600, 2);
+        try (ModelFile model = ModelFile.open(path);
+                Stage first = Architectures.open(model, new LayerRange(0, 2), settings);
+                Stage last = Architectures.open(model, new LayerRange(3, 5), settings);
+                Loop cached = new Loop(List.of(first, last), ActivationType.F32, 1000, 0);
+                Loop fresh = new Loop(List.of(first, last), ActivationType.F32, 1000, 0)) {
+            cached.submit(1, before, sampling(1));
+            while (cached.step()) {}
+            for (Loop loop : List.of(cached, fresh)) {
+                loop.submit(2, changed, sampling(1));
+                while (loop.step()) {}
+            }
+            assertEquals(592, cached.read.get(2L).cached());
+            assertEquals(fresh.said.get(2L), cached.said.get(2L));
+            assertEquals(fresh.lastLogProbability, cached.lastLogProbability);
+        }
     }
 
     @Test

@@ -1,0 +1,86 @@
+package shoal.codec.pipeline;
+
+/**
+ * Sizes the parts of one prompt by what its last parts took. A token's cost grows with its position, by a factor that depends on the
+ * model, the kernels and the cache type, so it is measured at the depth that the prompt has reached.
+ */
+final class PartSizing {
+    /** A part may lengthen a decode step by this share. The rest up to a doubling is left for noise. */
+    private static final double STEP_SHARE = 0.65;
+
+    private static final double FORGET = 0.75;
+
+    /** However dear its tokens are, a prompt advances by one in so many decode steps. */
+    private static final int MOST_STEPS_A_TOKEN = 256;
+
+    /** A part without decode steps beside it has a multiple of so many tokens once it is shortened. */
+    private static final int GRAIN = 32;
+
+    /** Such a part may always take this long in a stage. */
+    private static final double BRIEF_MICROS = 250_000;
+
+    /** It may also take this multiple of the prompt's cheapest full part, so the overhead of a part keeps its share of the time. */
+    private static final double SLACK = 1.25;
+
+    private double cheapestTokenMicros = Double.MAX_VALUE;
+    private double tokenMicros;
+
+    // Decaying sums over the parts that went with decode steps.
+    private double addedMicros;
+    private double addedTokens;
+
+    private int lastTokens;
+    private double credit;
+
+    /** The prompt goes on from another's cached prefix, at a depth that the other one has measured. */
+    void inherit(PartSizing parent) {
+        cheapestTokenMicros = parent.cheapestTokenMicros;
+        tokenMicros = parent.tokenMicros;
+    }
+
+    /** The most tokens of a part that has its micro-batch for itself. A new request waits for such a part. */
+    int alone() {
+        if (tokenMicros == 0) {
+            return Batching.MOST_CHUNK;
+        }
+        double micros = Math.max(BRIEF_MICROS, SLACK * Batching.MOST_CHUNK * cheapestTokenMicros);
+        return Math.clamp((long) (micros / tokenMicros) / GRAIN * GRAIN, GRAIN, Batching.MOST_CHUNK);
+    }
+
+    /** @param micros in the slowest stage */
+    void tookAlone(int tokens, long micros) {
+        if (tokens >= GRAIN) {
+            tokenMicros = (double) micros / tokens;
+            cheapestTokenMicros = Math.min(cheapestTokenMicros, tokenMicros);
+            // What was measured beside decode steps belongs to a lesser depth now.
+            addedMicros = 0;
+            addedTokens = 0;
+        }
+    }
+
+    /**
+     * Tokens that go with the next decode step. Where one token costs more than a step allows, most steps get none.
+     *
+     * @param stepMicros what the step takes without them
+     * @param answers how many sequences the step decodes
+     */
+    int beside(double stepMicros, int answers) {
+        if (addedTokens == 0) {
+            return Math.ceilDiv(answers, 2);
+        }
+        double affordable = STEP_SHARE * stepMicros * addedTokens / Math.max(1, addedMicros);
+        credit += Math.clamp(affordable, 1.0 / MOST_STEPS_A_TOKEN, Math.min(2 * lastTokens, Batching.MOST_CHUNK));
+        int tokens = (int) credit;
+        if (tokens > 0) {
+            credit = 0;
+        }
+        return tokens;
+    }
+
+    /** @param micros by which the part lengthened its decode step; noise can make it negative */
+    void tookBeside(int tokens, double micros) {
+        addedMicros = addedMicros * FORGET + Math.max(0, micros);
+        addedTokens = addedTokens * FORGET + tokens;
+        lastTokens = tokens;
+    }
+}
