@@ -22,6 +22,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -54,6 +55,7 @@ final class Client implements AutoCloseable {
             String text,
             List<String> nodes,
             int promptTokens,
+            int cachedTokens,
             int tokens,
             int recoveries,
             String error) {
@@ -78,15 +80,15 @@ final class Client implements AutoCloseable {
 
         /** The gap in the middle of all gaps between tokens, in milliseconds. */
         double medianGapMillis() {
-            if (tokenNanos.length < 2) {
-                return Double.NaN;
-            }
-            long[] gaps = new long[tokenNanos.length - 1];
-            for (int i = 0; i < gaps.length; i++) {
-                gaps[i] = tokenNanos[i + 1] - tokenNanos[i];
-            }
-            Arrays.sort(gaps);
-            return gaps[gaps.length / 2] / 1e6;
+            double[] gaps = sortedGapsMillis();
+            return gaps.length == 0 ? Double.NaN : gaps[gaps.length / 2];
+        }
+
+        double[] sortedGapsMillis() {
+            return IntStream.range(1, tokenNanos.length)
+                    .mapToDouble(i -> (tokenNanos[i] - tokenNanos[i - 1]) / 1e6)
+                    .sorted()
+                    .toArray();
         }
     }
 
@@ -118,6 +120,7 @@ final class Client implements AutoCloseable {
         var text = new StringBuilder();
         var nodes = new ArrayList<String>();
         int promptTokens = 0;
+        int cached = 0;
         int generated = 0;
         int recoveries = 0;
         String error = "";
@@ -143,6 +146,7 @@ final class Client implements AutoCloseable {
                         recoveries, chunk.path("shoal").path("recoveries").asInt(0));
                 promptTokens = Math.max(
                         promptTokens, chunk.path("usage").path("prompt_tokens").asInt(0));
+                cached = chunk.at("/usage/prompt_tokens_details/cached_tokens").asInt(cached);
                 generated = Math.max(
                         generated, chunk.path("usage").path("completion_tokens").asInt(0));
                 error = chunk.path("error").path("message").asString(error);
@@ -154,6 +158,7 @@ final class Client implements AutoCloseable {
                 text.toString(),
                 nodes,
                 promptTokens,
+                cached,
                 generated,
                 recoveries,
                 error);
@@ -172,13 +177,32 @@ final class Client implements AutoCloseable {
         }
         var answers = new ArrayList<Answer>();
         for (Future<Answer> each : asking) {
-            try {
-                answers.add(each.get());
-            } catch (ExecutionException failure) {
-                throw new IOException("an answer failed: " + failure.getCause(), failure);
-            }
+            answers.add(await(each));
         }
         return answers;
+    }
+
+    Future<Answer> askLater(String prompt, int tokens) {
+        return readers.submit(() -> ask(prompt, tokens));
+    }
+
+    static Answer await(Future<Answer> answer) throws IOException, InterruptedException {
+        try {
+            return answer.get();
+        } catch (ExecutionException failure) {
+            throw new IOException("an answer failed: " + failure.getCause(), failure);
+        }
+    }
+
+    /** Asks for one token and discards it. Cancelling the future closes the connection. */
+    Future<?> askUnread(String prompt) {
+        var body = JSON.createObjectNode().put("prompt", prompt).put("max_tokens", 1);
+        return http.sendAsync(
+                HttpRequest.newBuilder(URI.create(base + "/completions"))
+                        .header("Content-Type", "application/json")
+                        .POST(HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body)))
+                        .build(),
+                HttpResponse.BodyHandlers.discarding());
     }
 
     /** What the stages have done so far. */

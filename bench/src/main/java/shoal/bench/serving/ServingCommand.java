@@ -19,8 +19,9 @@ import shoal.verticles.cli.Models;
         name = "serving",
         description = "A swarm of processes on loopback: beside one process, with many users, and with stages killed.")
 public final class ServingCommand extends BenchCommand {
+    private static final int MAX_LONG_PROMPT = 1 << 18;
     private static final Set<String> PARTS =
-            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "rpc");
+            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "fairness", "rpc");
 
     @Option(
             names = "--model",
@@ -30,11 +31,9 @@ public final class ServingCommand extends BenchCommand {
 
     @Option(
             names = "--like",
-            defaultValue = "llama-1b",
             paramLabel = "NAME",
-            description = "The shape of the random model (default: ${DEFAULT-VALUE}).")
-    @SuppressWarnings("NullAway.Init")
-    private String like;
+            description = "The shape of the random model (default: llama-1b, or gemma3-1b with fairness).")
+    private @Nullable String like;
 
     @Option(
             names = "--type",
@@ -51,6 +50,7 @@ public final class ServingCommand extends BenchCommand {
             paramLabel = "PART",
             description = "What to measure: shipped (all cores, from the first answer on), "
                     + "hop, decode, prefill, users, kill (a spare takes over), peers (weights come from peers), "
+                    + "fairness (short answers beside a long prompt, and its next turn), "
                     + "rpc (needs --peer) (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private List<String> parts;
@@ -68,6 +68,20 @@ public final class ServingCommand extends BenchCommand {
             paramLabel = "N",
             description = "Tokens of the long prompt, about (default: ${DEFAULT-VALUE}).")
     private int prompt;
+
+    @Option(
+            names = "--long-prompt",
+            defaultValue = "30000",
+            paramLabel = "N",
+            description = "Tokens of the first turn in fairness, about (default: ${DEFAULT-VALUE}).")
+    private int longPrompt;
+
+    @Option(
+            names = "--nodes",
+            defaultValue = "1",
+            paramLabel = "N",
+            description = "Nodes that share the layers in fairness (default: ${DEFAULT-VALUE}).")
+    private int nodes;
 
     @Option(
             names = "--rounds",
@@ -163,6 +177,10 @@ public final class ServingCommand extends BenchCommand {
                             + ", --kills is " + kills + ", --streams is " + streams + ", --spares is " + spares
                             + "; allowed are 8 and 16 tokens or more, and 1 or more of the others.");
         }
+        if (longPrompt < 64 || longPrompt > MAX_LONG_PROMPT || nodes < 1) {
+            throw new IllegalArgumentException("--long-prompt is " + longPrompt + ", --nodes is " + nodes
+                    + "; allowed are 64.." + MAX_LONG_PROMPT + " tokens, and 1 node or more.");
+        }
         if (parts.contains("rpc") && peer == null) {
             throw new IllegalArgumentException("rpc needs --peer DIR with llama.cpp's rpc-server and llama-bench.");
         }
@@ -187,6 +205,9 @@ public final class ServingCommand extends BenchCommand {
                 new Kills(settings, report, ServingCommand::progress).measure(part.equals("kill"));
             }
         }
+        if (parts.contains("fairness")) {
+            new Fairness(settings, report, ServingCommand::progress).measure(longPrompt, nodes);
+        }
         Path binaries = peer;
         if (parts.contains("rpc") && binaries != null) {
             new LlamaRpc(binaries, settings, report, ServingCommand::progress).measure();
@@ -195,8 +216,9 @@ public final class ServingCommand extends BenchCommand {
     }
 
     private Path model() throws IOException {
+        String shape = like != null ? like : parts.contains("fairness") ? "gemma3-1b" : "llama-1b";
         return model != null
                 ? Models.resolve(model)
-                : RandomModels.get(cache, like, FileType.of(type), ServingCommand::progress);
+                : RandomModels.get(cache, shape, FileType.of(type), ServingCommand::progress);
     }
 }
