@@ -4,6 +4,7 @@ import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -236,17 +237,32 @@ public sealed interface Command {
      * @param size of what it needs, in bytes
      * @param secondsLeft at the rate of late; null while that says nothing
      * @param layersReady how many of its layers, from the first on, the sender has taken over already; null while it has opened none
+     * @param sources bytes by where they came from, under the names in {@link #SOURCES}; empty from an older node
      */
     record ShardProgress(
             int shardId,
             long verifiedBytes,
             long size,
             @Nullable Integer secondsLeft,
-            @Nullable Integer layersReady) implements Command {
+            @Nullable Integer layersReady,
+            Map<String, Long> sources)
+            implements Command {
         public static final String NAME = "SHARD_PROGRESS";
         public static final int MAX_SECONDS_LEFT = 31_536_000;
+        public static final List<String> SOURCES = List.of("rendezvous", "peers", "http", "local");
+
+        public ShardProgress(
+                int shardId,
+                long verifiedBytes,
+                long size,
+                @Nullable Integer secondsLeft,
+                @Nullable Integer layersReady) {
+            this(shardId, verifiedBytes, size, secondsLeft, layersReady, Map.of());
+        }
 
         public ShardProgress {
+            sources = Map.copyOf(sources);
+            sources.forEach((source, bytes) -> requireRange("from_" + source, bytes, 0, Long.MAX_VALUE));
             requireRange("shard_id", shardId, 0, MAX_SHARD_ID);
             requireRange("verified_bytes", verifiedBytes, 0, size);
             if (secondsLeft != null) {

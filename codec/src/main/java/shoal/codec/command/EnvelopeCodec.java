@@ -160,6 +160,10 @@ public final class EnvelopeCodec {
                 params.put("shard_id", progress.shardId());
                 params.put("verified_bytes", progress.verifiedBytes());
                 params.put("size", progress.size());
+                Command.ShardProgress.SOURCES.stream()
+                        .filter(progress.sources()::containsKey)
+                        .forEach(source ->
+                                params.put("from_" + source, progress.sources().get(source)));
                 if (progress.secondsLeft() != null) {
                     params.put("seconds_left", progress.secondsLeft());
                 }
@@ -485,7 +489,11 @@ public final class EnvelopeCodec {
                         params.longValue("verified_bytes"),
                         params.longValue("size"),
                         params.integerOrNull("seconds_left"),
-                        params.integerOrNull("layers_ready"));
+                        params.integerOrNull("layers_ready"),
+                        Command.ShardProgress.SOURCES.stream()
+                                .filter(source -> params.has("from_" + source))
+                                .collect(Collectors.toMap(
+                                        source -> source, source -> params.longValue("from_" + source))));
             default ->
                 throw new MalformedException(
                         "Unknown command " + name + ". Known are " + String.join(", ", Command.NAMES) + ".");

@@ -1,5 +1,7 @@
 package shoal.verticles.shardloader;
 
+import java.util.HashMap;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
 import shoal.verticles.bus.Local;
@@ -38,8 +40,10 @@ final class ProgressMeter {
         toldBytes = verified;
         double seconds = (now.size() - verified) / bytesPerSecond;
         boolean known = bytesPerSecond > 0 && seconds <= Command.ShardProgress.MAX_SECONDS_LEFT;
+        var sources = new HashMap<String, Long>();
+        now.bytesBySource().forEach((source, bytes) -> sources.put(source.name().toLowerCase(Locale.ROOT), bytes));
         last = new Command.ShardProgress(
-                shardId, verified, now.size(), known ? (Integer) (int) Math.ceil(seconds) : null, layersReady);
+                shardId, verified, now.size(), known ? (Integer) (int) Math.ceil(seconds) : null, layersReady, sources);
         return last;
     }
 
@@ -49,7 +53,12 @@ final class ProgressMeter {
         return told == null || isOfHeader(told.verifiedBytes(), told.size())
                 ? null
                 : new Command.ShardProgress(
-                        told.shardId(), told.verifiedBytes(), told.size(), told.secondsLeft(), layersReady);
+                        told.shardId(),
+                        told.verifiedBytes(),
+                        told.size(),
+                        told.secondsLeft(),
+                        layersReady,
+                        told.sources());
     }
 
     /** The file's beginning is fetched by itself, since it tells what else is wanted: its end is not the end. */
