@@ -42,6 +42,7 @@
     <junit.version>6.1.3</junit.version>
     <micrometer.version>1.17.2</micrometer.version>
     <logback.version>1.6.6</logback.version>
+    <marked.version>18.1.3</marked.version>
     <netty.version>4.2.20.Final</netty.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
@@ -164,6 +165,11 @@
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>${picocli.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>marked</artifactId>
+        <version>${marked.version}</version>
       </dependency>
       <dependency>
         <groupId>org.jline</groupId>

@@ -210,6 +210,9 @@ class HouseTest {
                 "codec.base",
                 "codec.wire");
         may("verticles.api", "verticles.api.http", "verticles.api.routing", "verticles.api.generation");
+        may("verticles.api.page", "verticles.api.http", "verticles.api.routing", "verticles.bus", "verticles.config");
+        may("verticles.api.page", "codec.base", "codec.command", "codec.wire");
+        may("verticles.api", "verticles.api.page");
         for (String vendor : List.of("openai", "anthropic", "ollama", "llamacpp")) {
             String routes = "verticles.api." + vendor;
             may(routes, "verticles.api.http", "verticles.api.routing", "verticles.api.generation");

@@ -25,6 +25,8 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
 import shoal.verticles.api.openai.OpenAiRoutes;
+import shoal.verticles.api.page.PageFiles;
+import shoal.verticles.api.page.SwarmFeed;
 import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.Doors;
 import shoal.verticles.api.routing.ModelRouter;
@@ -92,6 +94,7 @@ public final class ApiVerticle extends VerticleBase {
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
+        PageFiles.mount(router);
         router.route().handler(access::checkKey);
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_BYTES));
@@ -100,6 +103,7 @@ public final class ApiVerticle extends VerticleBase {
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
         status.mount(router);
+        new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
         router.route().handler(unknown(router));
 
         router.route("/v1/messages*").failureHandler(new Failures(AnthropicRoutes::error, metrics));

@@ -411,7 +411,9 @@ public sealed interface Local {
             List<LayerRange> layers,
             @Nullable Epoch epoch,
             String state,
-            String kernels) {}
+            String kernels,
+            String host,
+            int cores) {}
 
     /** What have stages and the ways between them done so far? */
     record AskWork() implements Local {}

@@ -123,6 +123,8 @@ final class SwarmStatus {
                 layers,
                 through != null && serves ? through.epoch() : null,
                 state,
-                machine.kernels());
+                machine.kernels(),
+                machine.contact().endpoints().getFirst().host(),
+                machine.cores());
     }
 }

@@ -40,6 +40,10 @@ public final class ApiMetrics {
         generatedTokens.increment();
     }
 
+    public double generatedTokens() {
+        return generatedTokens.count();
+    }
+
     public void first(long micros) {
         firstToken.record(micros, TimeUnit.MICROSECONDS);
     }

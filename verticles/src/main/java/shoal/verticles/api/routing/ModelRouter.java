@@ -81,6 +81,21 @@ public final class ModelRouter {
                                 + failure.getMessage() + "; ask again")));
     }
 
+    /** Forwards a request if only another coordinator has this model ready, and completes with whether that one took it. */
+    public Future<Boolean> tryForward(RoutingContext request, String model) {
+        return swarm().compose(state -> {
+                    String name = model.isEmpty() ? state.model() : model;
+                    if (name == null || isForwarded(request) || name.equals(state.model()) && state.accepting()) {
+                        return Future.succeededFuture(false);
+                    }
+                    return doors.find(name)
+                            .compose(there -> there == null
+                                    ? Future.succeededFuture(false)
+                                    : doors.handOn(request, there, user(request), status -> status == 200));
+                })
+                .otherwise(false);
+    }
+
     /** Asks the other coordinators in turn, and completes with whether one of them answered the request. */
     public Future<Boolean> forwardToAny(RoutingContext request) {
         return others(request).compose(served -> {

@@ -1,0 +1,144 @@
+package shoal.verticles.api.page;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.Router;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Envelope;
+import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.wire.Role;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Sends the state of the swarm to its viewers every second. All share one look, and without viewers none is taken. One event loop. */
+public final class SwarmFeed {
+    private static final Logger LOG = LoggerFactory.getLogger(SwarmFeed.class);
+    private static final long INTERVAL_MILLIS = 1000;
+
+    private final Vertx vertx;
+    private final CommandBus bus;
+    private final ModelRouter models;
+    private final ApiMetrics metrics;
+    private final NodeId self;
+    private final Profile profile;
+    private final Set<HttpServerResponse> viewers = new HashSet<>();
+    private final Transfers transfers = new Transfers();
+    private String waitingReason = "";
+    private List<ModelCard> cards = List.of();
+    private boolean looking;
+
+    public SwarmFeed(
+            Vertx vertx, CommandBus bus, ModelRouter models, ApiMetrics metrics, NodeId self, Profile profile) {
+        this.vertx = vertx;
+        this.bus = bus;
+        this.models = models;
+        this.metrics = metrics;
+        this.self = self;
+        this.profile = profile;
+    }
+
+    public void mount(Router router) {
+        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
+        bus.onBroadcast(this::heard);
+        router.get("/v1/shoal/events")
+                .handler(request -> models.tryForward(request, request.request().getParam("model", ""))
+                        .onSuccess(forwarded -> {
+                            if (!forwarded) {
+                                add(request.response());
+                            }
+                        }));
+    }
+
+    private void heard(String broadcast) {
+        try {
+            Envelope.Request said = EnvelopeCodec.readRequest(broadcast);
+            if (said.command() instanceof Command.ShardProgress progress) {
+                transfers.heard(said.from(), progress, System.nanoTime());
+            }
+        } catch (EnvelopeCodec.BadRequestException | MalformedException bad) {
+            LOG.debug("a broadcast was passed over: {}", bad.getMessage());
+        }
+    }
+
+    private void add(HttpServerResponse viewer) {
+        viewer.setChunked(true)
+                .putHeader("Content-Type", "text/event-stream")
+                .putHeader("Cache-Control", "no-cache")
+                .writeHead();
+        viewers.add(viewer);
+        if (!looking) {
+            look(new SwarmPicture(self));
+        }
+    }
+
+    private void look(SwarmPicture picture) {
+        viewers.removeIf(HttpServerResponse::closed);
+        looking = !viewers.isEmpty();
+        if (!looking) {
+            return;
+        }
+        models.all()
+                .onSuccess(served -> cards = served)
+                .compose(_ -> bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class))
+                .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork(), Local.Work.class)
+                        .map(work -> event(picture, state, work)))
+                .onSuccess(event -> viewers.stream()
+                        // Each event tells the whole state, so a slow viewer can skip some.
+                        .filter(viewer -> !viewer.closed() && !viewer.writeQueueFull())
+                        .forEach(viewer -> viewer.write(event)))
+                .onFailure(failure -> LOG.debug("the feed skips a look: {}", failure.getMessage()))
+                .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(picture)));
+    }
+
+    private String event(SwarmPicture picture, Local.SwarmState state, Local.Work work) {
+        long now = System.nanoTime();
+        ObjectNode json = picture.next(new SwarmPicture.Look(
+                now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
+        json.putArray("models").addAll(cards.stream().map(ModelCard::toJson).toList());
+        transfers.write(json.putArray("transfers"), now);
+        if (state.ready()) {
+            json.putNull("problem");
+        } else {
+            json.putObject("problem")
+                    .put("message", waitingReason.isEmpty() ? state.trouble() : waitingReason)
+                    .put("remedy", remedy(state));
+        }
+        return "data: " + json + "\n\n";
+    }
+
+    private String remedy(Local.SwarmState state) {
+        if (state.model() == null) {
+            return "The rendezvous must have the model in its seed directory. It takes a while to hash a large one.";
+        }
+        long nodes = state.nodes().stream()
+                .filter(each -> each.role().equals(Role.NODE.text()))
+                .count();
+        if (!waitingReason.isEmpty()
+                || !state.accepting() && nodes < profile.coordinator().nodes()) {
+            return "A node joins with: shoal node --config config/node.json --bootstrap "
+                    + profile.bootstrap().getFirst()
+                    + (profile.cluster().name().equals("shoal")
+                            ? ""
+                            : " --cluster " + profile.cluster().name())
+                    + (profile.cluster().secretFile() == null
+                            ? ""
+                            : " --listen-addr ITS_ADDRESS --set cluster.secretFile=FILE");
+        }
+        return state.accepting()
+                ? "Other nodes are taking over, and answers will go on."
+                : "If this lasts, run shoal doctor on each node.";
+    }
+}

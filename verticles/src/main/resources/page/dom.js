@@ -1,0 +1,64 @@
+/**
+ * Makes an element. A string becomes a text node: nothing on this page is built from HTML text.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, string>} attributes
+ * @param {(Node | string)[]} children
+ */
+export function element(tag, attributes = {}, ...children) {
+  const made = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  made.append(...children);
+  return made;
+}
+
+/**
+ * @template {Element} T
+ * @param {string} id
+ * @param {new () => T} type
+ */
+export function byId(id, type) {
+  const found = document.getElementById(id);
+  if (!(found instanceof type)) throw new Error(`The page has no #${id}.`);
+  return found;
+}
+
+/**
+ * @param {string} label
+ * @param {() => void} action
+ * @param {Record<string, string>} attributes
+ */
+export function button(label, action, attributes = {}) {
+  const made = element("button", { type: "button", ...attributes }, label);
+  made.addEventListener("click", action);
+  return made;
+}
+
+/** @param {string} text */
+export function copyButton(text) {
+  const made = button("Copy", () => {
+    // navigator.clipboard does not exist on plain HTTP, which is how a phone reaches the swarm.
+    const field = element("textarea", { readonly: "" }, text);
+    made.after(field);
+    field.select();
+    made.textContent = document.execCommand("copy") ? "Copied" : "Copy failed";
+    field.remove();
+    made.focus();
+    setTimeout(() => made.replaceChildren("Copy"), 1500);
+  });
+  return made;
+}
+
+/**
+ * Replaces only the children that differ, so that focus, selection and animation survive an update.
+ * @param {Element} parent
+ * @param {Node[]} children
+ */
+export function update(parent, children) {
+  const old = [...parent.childNodes];
+  children.forEach((child, i) => {
+    if (i >= old.length) parent.append(child);
+    else if (!old[i].isEqualNode(child)) old[i].replaceWith(child);
+  });
+  for (const extra of old.slice(children.length)) extra.remove();
+}

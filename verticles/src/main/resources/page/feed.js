@@ -1,0 +1,70 @@
+// Follows /v1/shoal/events, whose fields docs/PAGE.md explains.
+
+import { events } from "./api.js";
+
+/**
+ * @typedef {[first: number, last: number]} Layers
+ * @typedef {{size: number, quantization: string}} Meta
+ * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Model
+ * @typedef {{id: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number}} Machine
+ * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number}} Stage
+ * @typedef {{node: string, verified_bytes: number, size: number, seconds_left: ?number, sources: Record<string, number>}} Transfer
+ * @typedef {{message: string, remedy: string}} Problem
+ *
+ * @typedef {object} Swarm
+ * @property {string} coordinator
+ * @property {number} layers
+ * @property {number} generations
+ * @property {number} tokens_per_second
+ * @property {number} hop_ms
+ * @property {Model[]} models
+ * @property {Machine[]} nodes
+ * @property {Stage[]} stages
+ * @property {{from: string, to: string}[]} links
+ * @property {Transfer[]} transfers
+ * @property {?Problem} problem
+ */
+
+const RETRY_MILLIS = 1000;
+const SILENCE_MILLIS = 15_000;
+
+/**
+ * @param {() => string} model whose pipeline is wanted
+ * @param {(swarm: Swarm | undefined) => void} show gets undefined while the coordinator does not answer
+ * @returns {() => void} connects anew
+ */
+export function follow(model, show) {
+  let connection = new AbortController();
+  let timer = 0;
+
+  /** @param {number} millis */
+  function lost(millis) {
+    show(undefined);
+    clearTimeout(timer);
+    timer = window.setTimeout(connect, millis);
+  }
+
+  async function connect() {
+    connection.abort();
+    clearTimeout(timer);
+    // A browser opens six connections to a host at most, so hidden tabs give theirs up.
+    if (document.hidden) return;
+    connection = new AbortController();
+    const { signal } = connection;
+    try {
+      for await (const swarm of events(`v1/shoal/events?${new URLSearchParams({ model: model() })}`, signal)) {
+        clearTimeout(timer);
+        timer = window.setTimeout(() => lost(0), SILENCE_MILLIS);
+        show(/** @type {Swarm} */ (swarm));
+      }
+    } catch (failure) {
+      if (signal.aborted) return;
+      console.warn(failure);
+    }
+    lost(RETRY_MILLIS);
+  }
+
+  document.addEventListener("visibilitychange", connect);
+  connect();
+  return connect;
+}

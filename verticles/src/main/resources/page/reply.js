@@ -1,0 +1,96 @@
+// Asks the model for a reply, and writes it into its message as it comes.
+
+import { events, Refusal } from "./api.js";
+import { counted, dotted, rounded, sentence } from "./format.js";
+
+/**
+ * @import { Message } from "./conversations.js"
+ * @import { Model } from "./feed.js"
+ *
+ * @typedef {{model: Model, system: string, temperature?: number}} Settings
+ * @typedef {{stages: {node: string}[], recoveries: number, first_token_ms: number, total_ms: number}} Run
+ * @typedef {{text?: string, delta?: {content?: string, reasoning_content?: string}, finish_reason?: string}} Choice
+ * @typedef {{choices: Choice[], shoal?: Run, usage?: {completion_tokens: number}}} Chunk
+ */
+
+const FULL = "This conversation fills the model's context. Start a new chat, or send a shorter message.";
+const BROKEN = "The connection to the coordinator broke. Continue once it runs again.";
+
+/** @param {Model} model every one with a chat template takes tools */
+export const chats = (model) => model.capabilities.includes("tools") || !model.meta;
+
+/**
+ * @param {Message[]} history
+ * @param {Message} reply is continued if it has text already
+ * @param {Settings} settings
+ * @param {AbortSignal} signal
+ * @param {() => void} onGrowth
+ */
+export async function write(history, reply, settings, signal, onGrowth) {
+  const { model, temperature } = settings;
+  const prompt = chats(model)
+    ? chatFields(history, reply, settings.system)
+    : { prompt: history.at(-1)?.content + reply.content };
+  const body = {
+    model: model.id,
+    ...prompt,
+    temperature,
+    max_tokens: 0,
+    stream: true,
+    stream_options: { include_usage: true },
+  };
+  /** @type {Run | undefined} */
+  let run;
+  try {
+    for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body)) {
+      const {
+        choices: [choice],
+        shoal,
+        usage,
+      } = /** @type {Chunk} */ (event);
+      reply.content += choice?.delta?.content ?? choice?.text ?? "";
+      reply.thought = (reply.thought ?? "") + (choice?.delta?.reasoning_content ?? "");
+      if (choice?.finish_reason) reply.complete = true;
+      if (choice?.finish_reason === "length") reply.error = FULL;
+      run ??= shoal;
+      if (run && usage) reply.note = describe(run, usage.completion_tokens);
+      onGrowth();
+    }
+    if (!reply.complete) reply.error = BROKEN;
+  } catch (failure) {
+    if (signal.aborted) return;
+    if (!(failure instanceof Refusal)) reply.error = BROKEN;
+    else reply.error = failure.code === "context_length_exceeded" ? FULL : sentence(failure.message);
+  }
+}
+
+/**
+ * @param {Message[]} history
+ * @param {Message} reply
+ * @param {string} system
+ */
+function chatFields(history, reply, system) {
+  // A question without an answer is left out: it may be the one that was too long.
+  const answered = history.filter((message, i) => message.content && history[i + 1]?.content !== "");
+  /** @type {object[]} */
+  const messages = answered.map(({ role, content }) => ({ role, content }));
+  if (system) messages.unshift({ role: "system", content: system });
+  const begun = Boolean(reply.content || reply.thought);
+  if (begun)
+    messages.push({ role: "assistant", content: reply.content, reasoning_content: reply.thought || undefined });
+  return { messages, continue_final_message: begun };
+}
+
+/**
+ * @param {Run} run
+ * @param {number} tokens
+ */
+function describe(run, tokens) {
+  const seconds = (run.total_ms - run.first_token_ms) / 1000;
+  return dotted(
+    counted(tokens, "token"),
+    tokens > 1 && `${rounded((tokens - 1) / seconds)} tokens/s`,
+    counted(new Set(run.stages.map((stage) => stage.node)).size, "node"),
+    run.recoveries && `went on through ${counted(run.recoveries, "failover")}`,
+  );
+}

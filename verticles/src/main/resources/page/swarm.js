@@ -1,0 +1,125 @@
+// The swarm's panel: the ring, and a card for each machine.
+
+import { byId, element, update } from "./dom.js";
+import { bytes, counted, dotted, rounded } from "./format.js";
+import { ring } from "./ring.js";
+
+/** @import { Machine, Swarm, Transfer } from "./feed.js" */
+
+const HUES = 6;
+/** @type {Record<string, string>} */
+const SOURCES = { rendezvous: "rendezvous", peers: "peers", http: "web", local: "own disk" };
+/** @type {Map<string, string>} A node keeps its colour when others come and go. */
+const hues = new Map();
+
+/** @param {string} id */
+const hue = (id) => hues.get(id) ?? "none";
+
+/** @param {Swarm | undefined} swarm */
+export function showSwarm(swarm) {
+  const panel = byId("swarm", HTMLElement);
+  panel.classList.toggle("stale", !swarm);
+  panel.classList.toggle("flowing", Boolean(swarm?.generations));
+  byId("rate", HTMLElement).textContent = rounded(swarm?.tokens_per_second ?? 0);
+  if (!swarm) return;
+  /** @param {Machine} machine */
+  const rank = ({ id, role }) =>
+    swarm.stages.find(({ node }) => node === id)?.layers[0] ?? swarm.layers + Number(role !== "node");
+  const machines = swarm.nodes.toSorted((a, b) => rank(a) - rank(b));
+  for (const { id, role } of machines) {
+    if (role === "node" && !hues.has(id)) hues.set(id, String(hues.size % HUES));
+  }
+  update(byId("ring", SVGElement), ring(swarm, hue));
+  update(
+    byId("machines", HTMLElement),
+    machines.map((machine) => card(machine, swarm)),
+  );
+  byId("summary", HTMLElement).textContent = dotted(
+    swarm.layers && counted(swarm.layers, "layer"),
+    counted(swarm.generations, "request"),
+    swarm.hop_ms && `${rounded(swarm.hop_ms)} ms a link`,
+  );
+}
+
+/**
+ * @param {Machine} machine
+ * @param {Swarm} swarm
+ */
+function card({ id, role, state, layers, host, cores, kernels }, swarm) {
+  const made = element(
+    "li",
+    { class: "machine", "data-state": state, "data-hue": hue(id) },
+    element("b", { class: "dot" }, role),
+    " ",
+    element("code", { title: host }, id.slice(0, 8)),
+    " ",
+    element("span", { class: "state" }, state),
+  );
+  if (role !== "node" || state === "lost") return made;
+  const stages = swarm.stages.filter(({ node }) => node === id);
+  const ranges = stages.length ? stages.map((stage) => stage.layers) : layers;
+  const busy = Math.min(
+    1,
+    stages.reduce((sum, stage) => sum + stage.busy, 0),
+  );
+  made.append(
+    element("small", {}, dotted(host, counted(cores, "core"), `${kernels} kernels`)),
+    bar(
+      swarm.layers,
+      ranges.map(([first, last]) => ({ hue: hue(id), from: first, size: last + 1 - first })),
+    ),
+    element(
+      "small",
+      {},
+      dotted(
+        ranges.length ? `layers ${ranges.map((range) => range.join("–")).join(", ")}` : "no layers yet",
+        busy && `${rounded(stages[0].tokens_per_second)} tokens/s`,
+        busy && `${Math.round(100 * busy)} % busy`,
+      ),
+    ),
+    ...swarm.transfers.filter(({ node }) => node === id).map(transfer),
+  );
+  return made;
+}
+
+/** @param {Transfer} progress */
+function transfer({ verified_bytes: verified, size, seconds_left: left, sources }) {
+  const shares = Object.entries(sources).filter(([, count]) => count > 0);
+  const total = shares.reduce((sum, [, count]) => sum + count, 0);
+  // An older node does not tell its sources, which leaves the grey bar underneath.
+  const parts = [{ hue: "none", from: 0, size: verified }];
+  let from = 0;
+  for (const [source, count] of shares) {
+    const share = (verified * count) / total;
+    parts.push({ hue: source, from, size: share });
+    from += share;
+  }
+  const text =
+    verified < size
+      ? dotted(`fetching ${bytes(verified)} of ${bytes(size)}`, left && `${left} s left`)
+      : `fetched ${bytes(size)}`;
+  const legend = shares.map(([source, count]) =>
+    element("span", { class: "dot", "data-hue": source }, `${SOURCES[source] ?? source} ${bytes(count)}`),
+  );
+  return element(
+    "div",
+    { class: "transfer" },
+    bar(size, parts),
+    element("small", {}, text),
+    element("small", {}, ...legend),
+  );
+}
+
+/**
+ * @param {number} whole
+ * @param {{hue: string, from: number, size: number}[]} parts
+ */
+function bar(whole, parts) {
+  const spans = parts.map((part) => {
+    const span = element("span", { "data-hue": part.hue });
+    span.style.left = `${(100 * part.from) / whole}%`;
+    span.style.width = `${(100 * part.size) / whole}%`;
+    return span;
+  });
+  return element("div", { class: "bar" }, ...spans);
+}
