@@ -90,7 +90,7 @@ class HouseTest {
         may("bridge.model.arch", "bridge.model", "bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.model.text", "bridge.model.text.jinja", "codec.base", "codec.gguf");
         may("bridge.model.text.jinja");
-        may("bridge.model.text.reply");
+        may("bridge.model.text.reply", "bridge.model.text", "bridge.model.text.grammar", "bridge.model.text.jinja", "codec.base");
         may("bridge.model.text.grammar", "bridge.model.text", "codec.base");
         may("bridge.model.sampling", "bridge.kernel", "bridge.model.text", "bridge.model.text.grammar", "codec.wire");
         may(
@@ -198,6 +198,7 @@ class HouseTest {
 
         may("verticles.bus", "bridge.model.text.reply");
         may("verticles.coordinator", "bridge.model.text.reply");
+        may("verticles.cli", "bridge.model.text.reply");
         // The HTTP server: three shared layers, and one package for each vendor, which knows no other.
         may("verticles.api.http", "verticles.bus", "verticles.config", "codec.base");
         may("verticles.api.routing", "verticles.api.http", "verticles.bus", "verticles.config", "verticles.quic");

@@ -20,9 +20,12 @@ import shoal.bridge.generate.Drafter;
 import shoal.bridge.generate.Generation;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.model.text.ChatEncoder;
-import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.model.text.reply.Continuation;
+import shoal.bridge.model.text.reply.ReplyDecoder;
+import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.bridge.model.text.reply.ToolSignatures;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.launcher.Signals;
@@ -102,10 +105,10 @@ final class ChatCommand implements Callable<Integer> {
                 Drafter drafter = draftOptions.open(
                         local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
-            ChatEncoder prompt;
+            ChatFormat format;
             try {
-                prompt = ChatPrompt.of(local.header(), source)
-                        .encoder(local.generator().tokenizer());
+                format = ChatPrompt.of(local.header(), source)
+                        .format(local.generator().tokenizer());
             } catch (RuntimeException failure) {
                 throw LocalModel.inFile(template == null ? model : template, failure);
             }
@@ -117,7 +120,7 @@ final class ChatCommand implements Callable<Integer> {
             }
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
             Sampling sampling = samplingOptions.withRecommended(asked, local.header());
-            var conversation = new Conversation(local.generator(), context, contextLength, prompt, sampling, drafter);
+            var conversation = new Conversation(local.generator(), context, contextLength, format, sampling, drafter);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
                 converse(conversation, in);
             }
@@ -198,7 +201,7 @@ final class ChatCommand implements Callable<Integer> {
         private final LocalGenerator generator;
         private final LocalGenerator.Context context;
         private final int contextLength;
-        private final ChatEncoder prompt;
+        private final ChatFormat format;
         private final Sampling sampling;
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
@@ -208,13 +211,13 @@ final class ChatCommand implements Callable<Integer> {
                 LocalGenerator generator,
                 LocalGenerator.Context context,
                 int contextLength,
-                ChatEncoder prompt,
+                ChatFormat format,
                 Sampling sampling,
                 @Nullable Drafter drafter) {
             this.generator = generator;
             this.context = context;
             this.contextLength = contextLength;
-            this.prompt = prompt;
+            this.format = format;
             this.sampling = sampling;
             this.drafter = drafter;
             this.seed = sampling.seed();
@@ -263,10 +266,10 @@ final class ChatCommand implements Callable<Integer> {
         void ask(String question) {
             messages.add(ChatPrompt.message("user", question));
             try {
-                int[] ids = prompt.encode(messages, null, Map.of());
-                int room = contextLength - ids.length;
+                List<Integer> ids = format.prompt(messages, null, ToolChoice.AUTO, Map.of());
+                int room = contextLength - ids.size();
                 if (room < 1) {
-                    throw new IllegalArgumentException("the conversation has " + ids.length
+                    throw new IllegalArgumentException("the conversation has " + ids.size()
                             + " tokens, but the context length is " + contextLength
                             + "; /reset forgets it, /undo the last question");
                 }
@@ -277,22 +280,24 @@ final class ChatCommand implements Callable<Integer> {
             }
         }
 
-        private void answer(int[] ids, int room) {
-            var shown = new StringBuilder();
+        private void answer(List<Integer> ids, int room) {
+            List<String> stops = stop == null ? List.of() : stop;
+            ReplyDecoder decoder =
+                    format.decoder(ids, Continuation.NONE, ToolSignatures.NONE, stops, sampling.grammar());
+            var reply = new ChatReply(json ? null : out);
             var logprobs = new ArrayList<Map<String, Object>>();
             var request = new GenerationRequest(
-                    ids,
+                    ids.stream().mapToInt(Integer::intValue).toArray(),
                     Math.min(tokens, room),
                     sampling.withSeed(seed),
-                    stop == null ? List.of() : stop,
+                    stops,
                     drafter,
                     false);
             interrupted.set(false);
             Generation generation = generator.generate(request, context, new LocalGenerator.Listener() {
                 @Override
                 public void token(LocalGenerator.Token token) {
-                    print(shown.isEmpty() ? fromFirstWord(token.text()) : token.text());
-                    shown.append(token.text());
+                    reply.add(decoder.next(token.id()));
                     logprobs.add(Logprobs.entry(generator.tokenizer(), token.id(), token.logprob(), token.top()));
                 }
 
@@ -301,21 +306,9 @@ final class ChatCommand implements Callable<Integer> {
                     return !interrupted.get();
                 }
             });
-            String rest = generation.text().substring(shown.length());
-            print(shown.isEmpty() ? fromFirstWord(rest) : rest);
-            messages.add(ChatPrompt.message("assistant", fromFirstWord(ChatTemplate.content(generation.text()))));
+            reply.add(decoder.end());
+            messages.add(reply.message());
             tell(generation, logprobs, room);
-        }
-
-        /** Without the space between template and answer, which templates write themselves before a turn that was. */
-        private static String fromFirstWord(String reply) {
-            return reply.startsWith(" ") ? reply.substring(1) : reply;
-        }
-
-        private void print(String text) {
-            if (!json) {
-                Output.show(out, text);
-            }
         }
 
         private void tell(Generation generation, List<Map<String, Object>> logprobs, int room) {

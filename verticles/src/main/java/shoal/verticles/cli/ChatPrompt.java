@@ -7,6 +7,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
@@ -43,6 +44,10 @@ final class ChatPrompt {
     /** The prompt's text, for the model to answer. */
     String text(List<Map<String, Object>> messages) {
         return template.prompt(messages, null, Map.of());
+    }
+
+    ChatFormat format(Tokenizer tokenizer) {
+        return new ChatFormat(template, tokenizer);
     }
 
     ChatEncoder encoder(Tokenizer tokenizer) {

@@ -11,12 +11,12 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
-import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.model.text.grammar.Grammar;
 import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -44,7 +44,7 @@ record Model(
         ModelManifest manifest,
         ModelConfig config,
         Tokenizer tokenizer,
-        @Nullable ChatEncoder chat,
+        @Nullable ChatFormat chat,
         SamplingValues recommended,
         String kind,
         long metadataBytes,
@@ -106,9 +106,9 @@ record Model(
         }
     }
 
-    private static @Nullable ChatEncoder chat(Gguf header, Tokenizer tokenizer) {
+    private static @Nullable ChatFormat chat(Gguf header, Tokenizer tokenizer) {
         try {
-            return new ChatEncoder(ChatTemplate.of(header), tokenizer);
+            return new ChatFormat(ChatTemplate.of(header), tokenizer);
         } catch (MalformedException | TemplateException none) {
             return null;
         }
@@ -163,7 +163,7 @@ record Model(
     }
 
     /** @throws CommandException if there is a grammar that cannot be read, or a logit bias for no token */
-    private void check(Sampling sampling) {
+    void check(Sampling sampling) {
         try {
             Sampler.requireTokens(sampling, tokenizer);
             if (!sampling.grammar().isEmpty()) {
@@ -185,7 +185,14 @@ record Model(
                 config.hidden(),
                 contextLength(ownContext),
                 chat == null ? "" : chat.template().source(),
-                chat == null ? List.of("completion") : List.of("completion", "tools"));
+                capabilities());
+    }
+
+    private List<String> capabilities() {
+        if (chat == null) {
+            return List.of("completion");
+        }
+        return chat.thinks() ? List.of("completion", "tools", "thinking") : List.of("completion", "tools");
     }
 
     Local.Tokenized tokenized(List<Integer> ids) {
@@ -199,8 +206,7 @@ record Model(
                 Arrays.stream(tokenizer.encode(text, addSpecial, parseSpecial))
                         .boxed()
                         .toList();
-            case Local.Prompt.Chat conversation ->
-                Arrays.stream(encode(conversation)).boxed().toList();
+            case Local.Prompt.Chat conversation -> encode(conversation);
             case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
         };
     }
@@ -215,13 +221,13 @@ record Model(
         return ids;
     }
 
-    private int[] encode(Local.Prompt.Chat prompt) {
+    private List<Integer> encode(Local.Prompt.Chat prompt) {
         if (chat == null) {
             throw new CommandException("the model " + name()
                     + " has no chat template that can be read; ask for a completion of a text instead");
         }
         try {
-            return chat.encode(prompt.messages(), prompt.tools(), prompt.variables());
+            return chat.prompt(prompt.messages(), prompt.tools(), prompt.toolChoice(), prompt.variables());
         } catch (TemplateException | MalformedException failure) {
             throw new CommandException("the model's chat template: " + failure.getMessage());
         }

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.reply.ReplyDecoder;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
@@ -201,18 +202,17 @@ final class Requests {
         Model model = now.model();
         int context = context(model);
         Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
-        return vertx.executeBlocking(() -> model.runnable(request.prompt(), sampling))
-                .compose(prompt -> {
+        return vertx.executeBlocking(() -> PreparedRequest.of(model, request.prompt(), sampling, request.stop()))
+                .compose(prepared -> {
+                    List<Integer> prompt = prepared.prompt();
                     if (prompt.size() >= context) {
                         return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
                     }
                     int tokens = Math.min(
                             context - prompt.size(),
                             request.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : request.maxTokens());
-                    var decoder =
-                            new ReplyDecoder(model, request.prompt() instanceof Local.Prompt.Chat, request.stop());
                     var told = new Told(
-                            request, decoder, now, new AnswerClock(begun), begin(request, sampling, prompt, tokens));
+                            request, prepared.decoder(), now, new AnswerClock(begun), begin(request, prepared, tokens));
                     byId.put(
                             request.id(),
                             generations.run(
@@ -220,7 +220,7 @@ final class Requests {
                                     now.pipeline(),
                                     prompt,
                                     tokens,
-                                    sampling,
+                                    prepared.sampling(),
                                     MAX_RECOVERIES,
                                     request.user(),
                                     told));
@@ -240,10 +240,15 @@ final class Requests {
     }
 
     /** @return whether others may go on with it */
-    private boolean begin(Local.StartGeneration request, Sampling sampling, List<Integer> prompt, int maxTokens) {
+    private boolean begin(Local.StartGeneration request, PreparedRequest prepared, int maxTokens) {
+        List<Integer> prompt = prepared.prompt();
         String form = request.form();
         // The journal has no scores of a prompt, so a successor could not tell such an answer again.
         if (form == null || request.scorePrompt() || !journal.hasRoom(prompt.size(), maxTokens)) {
+            return false;
+        }
+        Sampling sampling = prepared.journalled();
+        if (sampling == null) {
             return false;
         }
         desk.write(new Frame.JournalBegun(
@@ -282,24 +287,19 @@ final class Requests {
 
     private void goOnTold(Journal.Answer answer, Serving now) {
         Frame.JournalBegun begun = answer.begun();
+        PreparedRequest prepared = PreparedRequest.inherited(now.model(), begun);
         var request = new Local.StartGeneration(
                 begun.id(),
                 new Local.Prompt.Text(""),
                 begun.maxTokens(),
-                begun.sampling(),
+                prepared.sampling(),
                 SamplingValues.NONE,
                 begun.stop(),
                 begun.chances(),
                 false,
                 begun.user(),
                 begun.form());
-        boolean chat = JsonMapper.shared().readTree(begun.form()).path("chat").asBoolean(false);
-        var told = new Told(
-                request,
-                new ReplyDecoder(now.model(), chat, begun.stop()),
-                now,
-                new AnswerClock(System.nanoTime()),
-                true);
+        var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
         told.moved(now.pipeline(), answer.isExact());
         var tokens = new ArrayList<>(begun.prompt());
         SamplingState state = SamplingState.START;
@@ -325,7 +325,7 @@ final class Requests {
                         begun.prompt().size(),
                         state,
                         begun.maxTokens(),
-                        begun.sampling(),
+                        prepared.sampling(),
                         MAX_RECOVERIES,
                         begun.user(),
                         told));

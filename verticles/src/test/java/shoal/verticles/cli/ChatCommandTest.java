@@ -249,6 +249,16 @@ class ChatCommandTest {
                 err);
     }
 
+    @Test
+    void keepsThoughtsApartFromTheAnswer() {
+        String grammar = "root ::= \"<think>Hm</think> Yes\"";
+        run("Sure?\n", "chat", "--model", "G/model.gguf", "--grammar", grammar);
+        assertEquals("Yes", out.strip(), err);
+        assertTrue(err.contains("(thinking) Hm"), err);
+        run("Sure?\n", "chat", "--model", "G/model.gguf", "--grammar", grammar, "--json");
+        assertEquals("Hm", JSON.readTree(out).get("reasoning_content").asString());
+    }
+
     /** Whose template writes the space before the answer itself, once the answer is a turn that was. */
     @Test
     void remembersAnAnswerFromItsFirstWord() {

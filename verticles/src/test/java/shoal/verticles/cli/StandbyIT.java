@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -16,6 +17,12 @@ import tools.jackson.databind.JsonNode;
 final class StandbyIT {
     private static final int STREAMS = 8;
     private static final int TOKENS = 120;
+
+    private static final String STORY = "0123456789".repeat(12);
+    private static final String FORCED_CALL = """
+            {"messages": [{"role": "user", "content": "Hi"}], "stream": true, "stream_options": {"resumable": true}, "temperature": 0,
+             "tool_choice": "required", "parallel_tool_calls": false, "tools": [{"type": "function", "function": {"name": "tell",
+             "parameters": {"properties": {"s": {"pattern": "^(0123456789){12}$"}}, "required": ["s"]}}}]}""";
 
     @TempDir
     private Path directory;
@@ -72,9 +79,11 @@ final class StandbyIT {
                     atSecond.swarm()::toString);
             assertEquals(undisturbed.getFirst(), atSecond.begin(1).texts().getFirst(), "handed on to the first");
 
+            List<String> call = atFirst.chat(FORCED_CALL, 15);
             Streams.UnderWay answers = atFirst.begin(STREAMS);
             answers.awaitAll(anyMoment());
             first.kill();
+            assertCallGoesOn(call, atSecond);
             assertSame(undisturbed, atSecond.goOn(answers), second, first);
             assertEquals(undisturbed, atSecond.begin(STREAMS).texts(), second::said);
 
@@ -105,6 +114,21 @@ final class StandbyIT {
             first.awaitLog("stands by for coordinator");
             assertEquals(undisturbed, atFirst.begin(STREAMS).texts(), "handed on to the second");
         }
+    }
+
+    /** The successor repeats the events that the client has heard, and completes the call. */
+    private static void assertCallGoesOn(List<String> heard, Streams successor) throws Exception {
+        List<JsonNode> before = Streams.chunks(heard);
+        List<JsonNode> again = Streams.chunks(successor.rest(
+                before.getFirst().path("id").asString(), heard.getFirst().substring("id: ".length())));
+        assertEquals(before.subList(1, before.size()), again.subList(0, before.size() - 1));
+        String arguments = again.stream()
+                .map(chunk -> chunk.at("/choices/0/delta/tool_calls/0/function/arguments")
+                        .asString(""))
+                .collect(Collectors.joining());
+        assertEquals(STORY, Streams.JSON.readTree(arguments).path("s").asString());
+        assertEquals(
+                "tool_calls", again.getLast().at("/choices/0/finish_reason").asString());
     }
 
     private void assertSame(

@@ -174,6 +174,19 @@ final class Streams implements AutoCloseable {
         return text(whole) + text(rest(id, last.substring("id: ".length())));
     }
 
+    /** Returns the lines of a streamed chat completion, and drops the connection after the limit. */
+    List<String> chat(String body, int limit) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(URI.create(base + "/chat/completions"))
+                .timeout(BOUND)
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        try (Stream<String> lines =
+                http.send(request, HttpResponse.BodyHandlers.ofLines()).body()) {
+            return lines.limit(limit).toList();
+        }
+    }
+
     /** Goes on with broken answers at another coordinator, behind the last events that came. */
     List<Told> goOn(UnderWay broken) throws Exception {
         var told = new ArrayList<Told>();
@@ -203,7 +216,7 @@ final class Streams implements AutoCloseable {
     }
 
     /** Asks until the coordinator is ready. */
-    private List<String> rest(String id, String last) throws IOException, InterruptedException {
+    List<String> rest(String id, String last) throws IOException, InterruptedException {
         HttpRequest ask = HttpRequest.newBuilder(URI.create(base + "/shoal/streams/" + id))
                 .timeout(BOUND)
                 .header("Last-Event-ID", last)
@@ -219,7 +232,7 @@ final class Streams implements AutoCloseable {
         return answer.body().lines().toList();
     }
 
-    private static List<JsonNode> chunks(List<String> lines) {
+    static List<JsonNode> chunks(List<String> lines) {
         return lines.stream()
                 .filter(line -> line.startsWith("data: {") && line.endsWith("}"))
                 .map(line -> JSON.readTree(line.substring("data: ".length())))

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -63,25 +64,41 @@ public final class ChatEncoder {
      * @throws TemplateException as {@link ChatTemplate#render} does
      */
     public int[] encode(List<?> messages, @Nullable List<?> tools, Map<String, ? extends @Nullable Object> extra) {
-        return encode(messages, tools, extra, LocalDateTime.now(ZoneId.systemDefault()));
+        return encode(messages, tools, extra, "", UnaryOperator.identity());
+    }
+
+    /**
+     * @param begun the beginning of the answer, which follows the prompt
+     * @param expand replaces placeholders that the caller put into the messages; what it writes counts as the template's own text
+     */
+    public int[] encode(
+            List<?> messages,
+            @Nullable List<?> tools,
+            Map<String, ? extends @Nullable Object> extra,
+            String begun,
+            UnaryOperator<String> expand) {
+        return encode(messages, tools, extra, begun, expand, LocalDateTime.now(ZoneId.systemDefault()));
     }
 
     int[] encode(
             List<?> messages,
             @Nullable List<?> tools,
             Map<String, ? extends @Nullable Object> extra,
+            String begun,
+            UnaryOperator<String> expand,
             LocalDateTime now) {
         ChatTemplate chosen = template.forTools(tools);
         List<?> adapted = chosen.adapt(messages, tools, extra);
-        String prompt = chosen.render(adapted, tools, true, extra, now);
+        String prompt = expand.apply(chosen.render(adapted, tools, true, extra, now) + begun);
         List<Fragment> fragments = vocabulary.split(prompt, true);
 
         String mark = newMark();
         Map<String, @Nullable Object> markedExtra = new HashMap<>();
         // bos_token and its like are there to name control tokens.
         extra.forEach((name, value) -> markedExtra.put(name, name.endsWith("_token") ? value : markAll(value, mark)));
-        String marked = chosen.render(
-                markList(adapted, mark), tools == null ? null : markList(tools, mark), true, markedExtra, now);
+        String marked = expand.apply(chosen.render(
+                        markList(adapted, mark), tools == null ? null : markList(tools, mark), true, markedExtra, now)
+                + markText(begun, mark));
         if (!marked.equals(prompt)) {
             // Marks can change what a template does with a text, so the plain prompt is kept wherever it is safe.
             List<Fragment> guarded = split(marked, mark);
@@ -89,9 +106,9 @@ public final class ChatEncoder {
         }
 
         Ids ids = new Ids();
-        boolean begun =
+        boolean hasBegin =
                 !fragments.isEmpty() && fragments.getFirst().equals(new Fragment.Token(vocabulary.beginOfText()));
-        if (vocabulary.addsBegin() && !begun) {
+        if (vocabulary.addsBegin() && !hasBegin) {
             ids.add(vocabulary.beginOfText());
         }
         tokenizer.encode(fragments, reserved::contains, ids);

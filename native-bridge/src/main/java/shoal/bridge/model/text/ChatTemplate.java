@@ -102,7 +102,7 @@ public final class ChatTemplate {
     }
 
     /** The model's template for tool use if there are tools and it has one, else this one. */
-    ChatTemplate forTools(@Nullable List<?> tools) {
+    public ChatTemplate forTools(@Nullable List<?> tools) {
         return toolUseSource == null || tools == null || tools.isEmpty()
                 ? this
                 : new ChatTemplate(toolUseSource, null, specialTokens);
@@ -111,6 +111,11 @@ public final class ChatTemplate {
     /** The Jinja text. */
     public String source() {
         return source;
+    }
+
+    /** The template for plain chat, whatever tools it is given. */
+    public ChatTemplate withoutToolUse() {
+        return toolUseSource == null ? this : new ChatTemplate(source, null, specialTokens);
     }
 
     /** All words in the template's source. A variable whose name is not among them has no effect. */

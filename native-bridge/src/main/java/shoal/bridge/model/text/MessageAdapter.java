@@ -35,9 +35,17 @@ final class MessageAdapter {
             if (message.get("tool_calls") instanceof List<?> calls) {
                 message.put("tool_calls", calls.stream().map(this::call).toList());
             }
+            if (message.get("reasoning_content") instanceof String thought
+                    && probe.thoughtField(
+                                    !isText(message, "assistant")
+                                            || !text(message).isEmpty(),
+                                    message.containsKey("tool_calls"))
+                            instanceof String field) {
+                message.putIfAbsent(field, thought);
+            }
             messages.add(message);
         }
-        List<Map<String, @Nullable Object>> placed = placeSystem(messages);
+        List<Map<String, @Nullable Object>> placed = new ToolTurns(probe).adapt(placeSystem(messages));
         placed.forEach(message -> message.put("content", content(message)));
         return placed;
     }
@@ -86,7 +94,8 @@ final class MessageAdapter {
             return message.get("content");
         }
         String text = String.join("\n", texts);
-        if (text.isEmpty() && message.containsKey("tool_calls") && probe.needsNullBesideCalls()) {
+        if (message.containsKey("tool_calls")
+                && (text.isEmpty() ? probe.needsNullBesideCalls() : probe.dropsCallsBesideText())) {
             return null;
         }
         return probe.needsParts() ? TemplateProbe.parts(text) : text;
@@ -99,6 +108,7 @@ final class MessageAdapter {
         Map<String, @Nullable Object> function = withoutNulls(called);
         function.put("arguments", arguments(function.get("arguments")));
         Map<String, @Nullable Object> call = withoutNulls(fields);
+        call.putIfAbsent("type", "function");
         call.put("function", function);
         return call;
     }
@@ -110,14 +120,21 @@ final class MessageAdapter {
                     ? arguments
                     : TO_JSON.render(Map.of("value", arguments), LocalDateTime.MIN);
         }
-        try {
-            return arguments instanceof String text
-                            && JsonMapper.shared().readValue(text, Object.class) instanceof Map<?, ?> object
-                    ? object
-                    : arguments;
-        } catch (JacksonException brokenCall) {
-            return arguments; // Models do write such calls, and many templates can show them.
+        if (!(arguments instanceof String text)) {
+            return arguments;
         }
+        try {
+            return JsonMapper.shared().readValue(text, Object.class) instanceof Map<?, ?> object
+                    ? object
+                    : broken(text);
+        } catch (JacksonException brokenCall) {
+            return broken(text);
+        }
+    }
+
+    /** Models do write such calls, and clients send them back in every later turn. */
+    private Object broken(String arguments) {
+        return probe.refusesBrokenArguments() ? Map.of("arguments", arguments) : arguments;
     }
 
     /** The content's texts; null if it holds anything else, such as a picture. */
@@ -153,7 +170,7 @@ final class MessageAdapter {
     }
 
     /** Clients send unused fields as null, and templates ask whether a field is there. */
-    private static Map<String, @Nullable Object> withoutNulls(Map<?, ?> fields) {
+    static Map<String, @Nullable Object> withoutNulls(Map<?, ?> fields) {
         Map<String, @Nullable Object> copy = new LinkedHashMap<>();
         fields.forEach((key, value) -> {
             if (value != null) {

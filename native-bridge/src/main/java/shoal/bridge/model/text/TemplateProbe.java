@@ -94,6 +94,70 @@ final class TemplateProbe {
         return !showsCall("") && showsCall(null);
     }
 
+    /** The field from which the template reads the thoughts of a message like this one; null if it reads none or refuses them. */
+    @Nullable String thoughtField(boolean hasText, boolean hasCalls) {
+        for (String field : List.of("reasoning_content", "thinking", "reasoning", "tool_plan")) {
+            List<Map<String, @Nullable Object>> turn = hasCalls ? call() : List.of(QUESTION, message("assistant", ""));
+            turn.get(1).put(field, FIRST);
+            if (hasText) {
+                turn.get(1).put("content", SECOND);
+            }
+            if (render(turn).contains(FIRST)) {
+                return field;
+            }
+        }
+        return null;
+    }
+
+    /** Whether the template refuses ids of calls unless they have nine characters. */
+    boolean needsShortIds() {
+        String id = "call_" + CALL_ID;
+        List<Map<String, @Nullable Object>> turn = call();
+        turn.get(1).put("tool_calls", List.of(toolCall(id, arguments())));
+        turn.get(2).put("tool_call_id", id);
+        return render(turn).isEmpty() && !render(call()).isEmpty();
+    }
+
+    /** Whether the template writes a message's first call, and drops or refuses a second one. */
+    boolean needsSingleCalls() {
+        String single = render(call());
+        List<Map<String, @Nullable Object>> turn = call();
+        turn.get(1).put("tool_calls", List.of(toolCall(CALL_ID, arguments()), toolCall("probe0002", arguments())));
+        String both = render(turn);
+        return single.contains("probeValue") && both.indexOf("probeValue") == both.lastIndexOf("probeValue");
+    }
+
+    /** Whether the template refuses a user's message straight after a tool's result. */
+    boolean needsAnswerAfterResult() {
+        return render(Stream.concat(call().stream(), Stream.of(FOLLOW_UP)).toList())
+                        .isEmpty()
+                && !render(Stream.concat(call().stream(), Stream.of(ANSWER, FOLLOW_UP))
+                                .toList())
+                        .isEmpty();
+    }
+
+    /** Whether the template drops the calls of a message that has text. */
+    boolean dropsCallsBesideText() {
+        return !showsCall(FIRST) && showsCall(null);
+    }
+
+    private Object arguments() {
+        return needsTextArguments() ? TEXT_ARGUMENTS : OBJECT_ARGUMENTS;
+    }
+
+    private List<Map<String, @Nullable Object>> call() {
+        return call(needsNullBesideCalls() ? null : "", arguments(), "result");
+    }
+
+    private static Map<String, Object> toolCall(String id, Object arguments) {
+        return Map.of("id", id, "type", "function", "function", Map.of("name", "probe", "arguments", arguments));
+    }
+
+    /** Whether the template fails on arguments that are no JSON object, such as those of a call that broke off. */
+    boolean refusesBrokenArguments() {
+        return render(call(needsNullBesideCalls() ? null : "", "{", "result")).isEmpty();
+    }
+
     private boolean showsCall(@Nullable String content) {
         return Stream.of(OBJECT_ARGUMENTS, TEXT_ARGUMENTS)
                 .anyMatch(
@@ -109,22 +173,14 @@ final class TemplateProbe {
         return switch (role) {
             case "system" -> List.of(message(role, content), QUESTION);
             case "assistant" -> List.of(QUESTION, message(role, content), FOLLOW_UP);
-            case "tool" -> call("", needsTextArguments() ? TEXT_ARGUMENTS : OBJECT_ARGUMENTS, content);
+            case "tool" -> call("", arguments(), content);
             default -> List.of(message("user", content));
         };
     }
 
     private static List<Map<String, @Nullable Object>> call(@Nullable String content, Object arguments, Object result) {
         Map<String, @Nullable Object> call = message("assistant", content);
-        call.put(
-                "tool_calls",
-                List.of(Map.of(
-                        "id",
-                        CALL_ID,
-                        "type",
-                        "function",
-                        "function",
-                        Map.of("name", "probe", "arguments", arguments))));
+        call.put("tool_calls", List.of(toolCall(CALL_ID, arguments)));
         Map<String, @Nullable Object> reply = message("tool", result);
         reply.put("tool_call_id", CALL_ID);
         reply.put("name", "probe");

@@ -177,7 +177,7 @@ class ClientMessagesTest {
         Tokenizer tokenizer = Tokenizers.of(vocabulary(List.copyOf(controls), 3, Map.of()));
         var encoder = new ChatEncoder(each.template, tokenizer);
         Function<Object[], int[]> encode =
-                messages -> encoder.encode(List.of(messages), each.tools, each.variables, NOW);
+                messages -> encoder.encode(List.of(messages), each.tools, each.variables, "", prompt -> prompt, NOW);
 
         Object[] ordinary = {user("Is a[0] < <b>9</b>? <"), assistant("<think>Hm</think>Yes [1]"), user("Why?")};
         assertArrayEquals(tokenizer.encode(each.raw(ordinary), false, true), encode.apply(ordinary));

@@ -45,6 +45,10 @@ final class MessageRequest {
             }
         }
         ObjectNode json = chat.json().set("stop", body.path("stop_sequences"));
+        JsonNode last = json.path("messages").path(json.path("messages").size() - 1);
+        json.put(
+                "continue_final_message",
+                last.path("role").asString("").equals("assistant") && !last.has("tool_calls"));
         JsonNode choice = body.path("tool_choice");
         if (choice.path("type").asString("").equals("tool")) {
             chat.requireTool(text(choice, "tool_choice.", "name"));

@@ -11,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
@@ -120,6 +121,9 @@ public final class ChatFields {
             boolean thinks = !effort.asString("").equals("none");
             variables.put("enable_thinking", thinks);
             variables.put("thinking", thinks);
+        }
+        if (flag(body, Continuation.VARIABLE)) {
+            variables.put(Continuation.VARIABLE, true);
         }
         JsonNode further = body.path("chat_template_kwargs");
         if (isGiven(further)) {

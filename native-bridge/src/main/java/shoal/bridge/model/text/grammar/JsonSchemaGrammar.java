@@ -22,9 +22,9 @@ import shoal.codec.base.MalformedException;
  * properties are closed unless additionalProperties opens them, oneOf is taken as anyOf.
  */
 public final class JsonSchemaGrammar {
-    private final SchemaRules rules = new SchemaRules();
+    private final SchemaRules rules;
     private final SchemaMerger schemas = new SchemaMerger();
-    private final StringGrammar strings = new StringGrammar(rules);
+    private final StringGrammar strings;
 
     /** A schema gets its rule before its body is made, since a reference may lead back to it. */
     private final IdentityHashMap<Object, String> named = new IdentityHashMap<>();
@@ -32,7 +32,9 @@ public final class JsonSchemaGrammar {
     private final Consumer<String> unknownKeys;
     private int depth;
 
-    private JsonSchemaGrammar(Consumer<String> unknownKeys) {
+    JsonSchemaGrammar(SchemaRules rules, Consumer<String> unknownKeys) {
+        this.rules = rules;
+        this.strings = new StringGrammar(rules);
         this.unknownKeys = unknownKeys;
     }
 
@@ -46,12 +48,12 @@ public final class JsonSchemaGrammar {
 
     /** @param unknownKeys is told of each keyword that was ignored and may be a typo, perhaps several times */
     public static String gbnf(@Nullable Object schema, Consumer<String> unknownKeys) {
-        var made = new JsonSchemaGrammar(unknownKeys);
+        var made = new JsonSchemaGrammar(new SchemaRules(), unknownKeys);
         return made.rules.gbnf(made.visit(SchemaDocument.read(schema)));
     }
 
     /** Returns the name of the schema's rule. */
-    private String visit(@Nullable Object schema) {
+    String visit(@Nullable Object schema) {
         if (Boolean.TRUE.equals(schema)) {
             return "value";
         }

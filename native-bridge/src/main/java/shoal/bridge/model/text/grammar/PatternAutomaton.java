@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
@@ -36,8 +37,21 @@ final class PatternAutomaton {
     private final Map<State, Row> rows = new LinkedHashMap<>();
     private final Map<RegexDerivatives.Term, Map<RegexDerivatives.Term, CodePoints>> transitions = new HashMap<>();
 
-    /** @param max may be {@link Regex#UNBOUNDED} */
-    PatternAutomaton(RegexDerivatives derivatives, int min, int max) {
+    private final CodePoints alphabet;
+    private final Function<CodePoints, String> spelling;
+
+    /**
+     * @param max may be {@link Regex#UNBOUNDED}
+     * @param spelling gives the GBNF for one character out of a part of the alphabet
+     */
+    PatternAutomaton(
+            RegexDerivatives derivatives,
+            int min,
+            int max,
+            CodePoints alphabet,
+            Function<CodePoints, String> spelling) {
+        this.alphabet = alphabet;
+        this.spelling = spelling;
         this.derivatives = derivatives;
         this.min = min;
         this.max = max;
@@ -61,7 +75,7 @@ final class PatternAutomaton {
             List<String> options = new ArrayList<>();
             row.next.forEach((next, characters) -> {
                 if (names.containsKey(next)) {
-                    options.add(classes.computeIfAbsent(characters, set -> rules.add(PatternGrammar.inJson(set))) + " "
+                    options.add(classes.computeIfAbsent(characters, set -> rules.add(spelling.apply(set))) + " "
                             + names.get(next));
                 }
             });
@@ -99,16 +113,15 @@ final class PatternAutomaton {
         boolean atStart = state.length == 0;
         boolean firstVisit = !atStart && !transitions.containsKey(state.rest);
         Map<RegexDerivatives.Term, CodePoints> steps = atStart
-                ? derivatives.transitions(state.rest, true, PatternGrammar.WRITABLE)
-                : transitions.computeIfAbsent(
-                        state.rest, rest -> derivatives.transitions(rest, false, PatternGrammar.WRITABLE));
+                ? derivatives.transitions(state.rest, true, alphabet)
+                : transitions.computeIfAbsent(state.rest, rest -> derivatives.transitions(rest, false, alphabet));
         derivatives.charge(steps.size());
         boolean mayEnd = derivatives.mayEnd(state.rest, atStart);
         // One repetition holds a tail such as [a-z]* at any length. One for each visit would make the compiled grammar
         // quadratic.
         if (firstVisit && mayEnd && steps.size() == 1 && steps.get(state.rest) instanceof CodePoints repeated) {
             String counts = Math.max(0, min - state.length) + "," + (max == Regex.UNBOUNDED ? "" : max - state.length);
-            return new Row(Map.of(), PatternGrammar.inJson(repeated) + "{" + counts + "}");
+            return new Row(Map.of(), spelling.apply(repeated) + "{" + counts + "}");
         }
         Map<State, CodePoints> next = new LinkedHashMap<>();
         if (state.length != max) {

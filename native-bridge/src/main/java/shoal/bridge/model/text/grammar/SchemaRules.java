@@ -18,7 +18,10 @@ final class SchemaRules {
         rules.put("plain", "[^\"\\\\\\x00-\\x1F\\x7F]");
         rules.put("hex", "[0-9a-fA-F]");
         // no halves of surrogate pairs: such an escape alone is no character
-        rules.put("char", "plain | \"\\\\\" ([\"\\\\/bfnrt] | \"u\" ([0-9a-cA-CefEF] hex{3} | [dD] [0-7] hex{2}))");
+        rules.put(
+                "char",
+                "plain | \"\\\\\" ([\"\\\\/bfnrt] | \"u\" ([0-9a-cA-CefEF] hex{3} | [dD] [0-7] hex{2} | pair))");
+        rules.put("pair", "[dD] [89abAB] hex{2} \"\\\\u\" [dD] [c-fC-F] hex{2}");
         rules.put("string", "\"\\\"\" char* \"\\\"\"");
         rules.put("whole", "\"0\" | [1-9] [0-9]{0,15}");
         rules.put("integer", "\"-\"? whole");

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the GBNF of a string from a schema's patterns, format and lengths. */
@@ -80,10 +81,27 @@ final class StringGrammar {
                 return direct;
             }
         }
+        return automaton(wanted, PatternGrammar.WRITABLE, PatternGrammar::inJson);
+    }
+
+    /** Returns the GBNF of the same strings without quotes and escapes, or null if the schema allows every string. */
+    @Nullable String unquoted(Map<String, @Nullable Object> schema, CodePoints alphabet) {
+        Constraints wanted = constraints(schema, Set.of());
+        String lengths = times(wanted.min, wanted.max);
+        if (!wanted.patterns.isEmpty()) {
+            return automaton(wanted, alphabet, PatternGrammar::characterClass);
+        }
+        return wanted.min.signum() == 0 && wanted.max == null
+                ? null
+                : PatternGrammar.characterClass(alphabet) + lengths;
+    }
+
+    private String automaton(Constraints wanted, CodePoints alphabet, Function<CodePoints, String> spelling) {
         int max = wanted.max == null
                 ? Regex.UNBOUNDED
                 : wanted.max.min(BigInteger.valueOf(GbnfParser.MAX_REPEAT)).intValue();
-        return new PatternAutomaton(derivatives, wanted.min.intValue(), max).gbnf(term(wanted), rules);
+        return new PatternAutomaton(derivatives, wanted.min.intValue(), max, alphabet, spelling)
+                .gbnf(term(wanted), rules);
     }
 
     private RegexDerivatives.Term term(Constraints wanted) {

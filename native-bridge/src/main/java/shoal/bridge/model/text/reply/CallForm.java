@@ -1,0 +1,52 @@
+package shoal.bridge.model.text.reply;
+
+import java.util.List;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How calls are written: {@code first ARGUMENTS tail (next ARGUMENTS tail)* last}. The tool's name stands in first and next.
+ *
+ * @param next does not exist if a reply holds one call only
+ * @param pairs null if the arguments are a JSON object
+ */
+record CallForm(
+        Marker first,
+        Marker tail,
+        Marker next,
+        Marker last,
+        @Nullable PairForm pairs) {
+    /** @param arguments a map, or the text of arguments that are no JSON object */
+    record Call(String name, Object arguments) {}
+
+    /** The marker of a call that follows text. A bare name opens a call only at the beginning of a reply. */
+    Marker afterText() {
+        return first.text().stripLeading().startsWith(Marker.NAME) ? next : first;
+    }
+
+    Stream<Marker> markers() {
+        return Stream.concat(Stream.of(first, tail, next, last), pairs == null ? Stream.of() : pairs.markers());
+    }
+
+    /** Writes calls as the model would. @param markup is applied to the form's own text, and not to names and arguments */
+    String write(List<Call> calls, UnaryOperator<String> markup) {
+        var out = new StringBuilder();
+        for (int i = 0; i < calls.size(); i++) {
+            Call call = calls.get(i);
+            out.append(numbered(markup.apply((i == 0 ? first : next).text()), i).replace(Marker.NAME, call.name));
+            if (call.arguments instanceof Map<?, ?> object) {
+                out.append(pairs == null ? Literals.spacedJson(object) : pairs.write(object, markup));
+            } else {
+                out.append(call.arguments);
+            }
+            out.append(numbered(markup.apply(tail.text()), i));
+        }
+        return out.append(markup.apply(last.text())).toString();
+    }
+
+    private static String numbered(String marker, int index) {
+        return marker.replace(Marker.INDEX, Integer.toString(index)).replace(Marker.ID, "call" + index);
+    }
+}

@@ -1,0 +1,199 @@
+package shoal.bridge.model.text.reply;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.ChatEncoder;
+import shoal.bridge.model.text.ChatTemplate;
+import shoal.bridge.model.text.Detokenizer;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
+import shoal.codec.base.MalformedException;
+
+/**
+ * How one model converses: the prompt of a conversation with tools, the grammar that a request calls for, and the decoder of the reply.
+ * All three are read off the model's chat template (docs/TOOLS.md). Any number of threads may use it.
+ */
+public final class ChatFormat {
+    /** So many tokens at the end of a prompt hold any marker of thoughts, even if it is spelled byte by byte. */
+    private static final int PROMPT_END = 128;
+
+    /** @param markerTokens the control tokens that occur in the form's markers, with their texts */
+    private record Dialect(ReplyForm form, ToolPrompt prompt, Map<Integer, String> markerTokens) {}
+
+    private final ChatEncoder encoder;
+    private final Tokenizer tokenizer;
+    private final Dialect plain;
+
+    /** Is made at the first request with tools, so that a fault in a separate template for them does not prevent plain chat. */
+    private volatile @Nullable Dialect withTools;
+
+    /** @throws MalformedException if the tokenizer is not one of a model that generates text */
+    public ChatFormat(ChatTemplate template, Tokenizer tokenizer) {
+        this.encoder = new ChatEncoder(template, tokenizer);
+        this.tokenizer = tokenizer;
+        plain = probe(template.withoutToolUse(), tokenizer);
+    }
+
+    private static Dialect probe(ChatTemplate template, Tokenizer tokenizer) {
+        var samples = new Samples(template);
+        var turns = new TurnProbe(
+                samples,
+                tokenizer.endOfGeneration().stream()
+                        .map(id -> text(tokenizer, id))
+                        .filter(text -> !text.isBlank())
+                        .toList());
+        var calls = new CallProbe(samples, turns);
+        Optional<CallForm> rendered = calls.form();
+        Optional<CallForm> described = KnownForms.calls(template.source());
+        ReplyForm form = turns.form(rendered.or(() -> described).orElse(KnownForms.GENERIC));
+        boolean writesCalls = rendered.isPresent() || described.isEmpty() && calls.showsArguments();
+
+        String markup =
+                form.markers().flatMap(marker -> marker.spellings().stream()).collect(Collectors.joining("\n"));
+        Map<Integer, String> markerTokens = new HashMap<>();
+        for (int id : tokenizer.encode(markup, false, true)) {
+            String text = text(tokenizer, id);
+            if (tokenizer.bytes(id, false).length == 0
+                    && !text.isEmpty()
+                    && markup.contains(text)
+                    && !tokenizer.endOfGeneration().contains(id)) {
+                markerTokens.put(id, text);
+            }
+        }
+        return new Dialect(form, new ToolPrompt(samples, form, writesCalls), markerTokens);
+    }
+
+    private static String text(Tokenizer tokenizer, int id) {
+        return new String(tokenizer.bytes(id, true), StandardCharsets.UTF_8);
+    }
+
+    private Dialect dialect(boolean hasTools) {
+        Dialect known = hasTools ? withTools : plain;
+        if (known == null) {
+            ChatTemplate chosen = template().forTools(Samples.TOOLS);
+            known = chosen == template() ? plain : probe(chosen, tokenizer);
+            withTools = known;
+        }
+        return known;
+    }
+
+    public ChatTemplate template() {
+        return encoder.template();
+    }
+
+    /** Whether the template knows thoughts. */
+    public boolean thinks() {
+        return plain.form.thinks();
+    }
+
+    /**
+     * The tokens of the prompt. Messages and tools are in OpenAI's form, as a JSON reader gives them.
+     *
+     * @throws TemplateException if the template fails or refuses the conversation
+     */
+    public List<Integer> prompt(
+            List<?> messages,
+            @Nullable List<?> tools,
+            ToolChoice choice,
+            Map<String, ? extends @Nullable Object> variables) {
+        List<?> offered = tools == null || choice.mode() == ToolChoice.Mode.NONE ? List.of() : tools;
+        Dialect dialect = dialect(!offered.isEmpty());
+        Continuation from = Continuation.of(messages, variables);
+        List<?> earlier = Continuation.isAskedFor(variables) ? messages.subList(0, messages.size() - 1) : messages;
+        Function<String, List<Integer>> encode =
+                begun -> Arrays.stream(dialect.prompt.encode(encoder, earlier, offered, variables, begun))
+                        .boxed()
+                        .toList();
+        List<Integer> prompt = encode.apply("");
+        if (from == Continuation.NONE) {
+            return prompt;
+        }
+        boolean inThought = start(dialect.form, prompt, Continuation.NONE) == ReplyStart.THOUGHT_OPENED;
+        return encode.apply(from.write((Map<?, ?>) messages.getLast(), dialect.form, inThought, dialect.prompt::hide));
+    }
+
+    /** The tools whose calls a decoder is to recognise. @throws MalformedException if the choice demands a tool that is not offered */
+    public ToolSignatures signatures(@Nullable List<?> tools, ToolChoice choice) {
+        List<Tool> callable = Tool.callable(tools, choice);
+        return ToolSignatures.of(
+                callable, dialect(!callable.isEmpty()).form.calls().pairs());
+    }
+
+    /**
+     * The GBNF for the reply to a prompt, or the empty string if the reply is free.
+     *
+     * @param responseSchema the JSON schema of an answer without calls; null for any text
+     * @throws MalformedException if no grammar can hold that schema or a strict tool's
+     */
+    public String grammar(
+            List<Integer> prompt,
+            Continuation from,
+            @Nullable List<?> tools,
+            ToolChoice choice,
+            @Nullable Object responseSchema) {
+        List<Tool> callable = Tool.callable(tools, choice);
+        boolean bindsCalls = callable.stream()
+                .anyMatch(tool -> tool.strict() || !choice.parallel() || choice.mode() == ToolChoice.Mode.REQUIRED);
+        if (responseSchema == null && !bindsCalls) {
+            return "";
+        }
+        Dialect dialect = dialect(!callable.isEmpty());
+        if (responseSchema != null && from == Continuation.TEXT) {
+            throw new MalformedException(
+                    "a message that has text cannot be continued under a JSON schema; leave one of them out");
+        }
+        if (callable.isEmpty() && !dialect.form.thinks() && from == Continuation.NONE) {
+            return JsonSchemaGrammar.gbnf(responseSchema);
+        }
+        return new ReplyGrammar(dialect.form, dialect.markerTokens)
+                .gbnf(start(dialect.form, prompt, from), callable, choice, responseSchema);
+    }
+
+    /** @param grammar under which the reply is sampled, or the empty string */
+    public ReplyDecoder decoder(
+            List<Integer> prompt, Continuation from, ToolSignatures tools, List<String> stops, String grammar) {
+        return new ReplyDecoder(
+                tokenizer, dialect(!tools.isEmpty()).markerTokens, stops, parser(prompt, from, tools, grammar));
+    }
+
+    ReplyParser parser(List<Integer> prompt, Continuation from, ToolSignatures tools, String grammar) {
+        Dialect dialect = dialect(!tools.isEmpty());
+        ReplyStart start = start(dialect.form, prompt, from);
+        boolean isAnswer = start == ReplyStart.THOUGHT_OPENED && !grammar.isEmpty() && !closesThought(dialect, grammar);
+        return new ReplyParser(dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start);
+    }
+
+    /** A caller's grammar that never closes the prompt's thought describes the answer, which must not be taken for a thought. */
+    private static boolean closesThought(Dialect dialect, String grammar) {
+        Marker close = dialect.form.thoughtClose();
+        return close.signs().stream().anyMatch(grammar::contains)
+                || dialect.markerTokens.entrySet().stream()
+                        .anyMatch(token -> close.text().contains(token.getValue())
+                                && grammar.contains("<[" + token.getKey() + "]>"));
+    }
+
+    private ReplyStart start(ReplyForm form, List<Integer> prompt, Continuation from) {
+        if (from != Continuation.NONE) {
+            return from == Continuation.TEXT ? ReplyStart.IN_TEXT : ReplyStart.IN_THOUGHT;
+        }
+        // SentencePiece puts a space after each special token.
+        UnaryOperator<String> visible = text -> text.replaceAll("\\s", "");
+        String end = visible.apply(prompt.subList(Math.max(0, prompt.size() - PROMPT_END), prompt.size()).stream()
+                .map(new Detokenizer(tokenizer, true)::next)
+                .collect(Collectors.joining()));
+        String open = visible.apply(form.thoughtOpen().text());
+        if (!form.thinks()
+                || end.endsWith(open + visible.apply(form.thoughtClose().text()))) {
+            return ReplyStart.NO_THOUGHT;
+        }
+        return end.endsWith(open) ? ReplyStart.THOUGHT_OPENED : ReplyStart.MAY_THINK;
+    }
+}

@@ -1,0 +1,101 @@
+package shoal.bridge.model.text.reply;
+
+import static shoal.bridge.model.text.reply.Marker.INDEX;
+import static shoal.bridge.model.text.reply.Marker.KEY;
+import static shoal.bridge.model.text.reply.Marker.NAME;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Describes the forms that rendering cannot reveal. A family is recognised by a text in its template's source. */
+final class KnownForms {
+    static final String CHANNEL = "<|channel|>";
+
+    private static final String JSON_HEAD = "{\"name\": \"" + NAME + "\", \"arguments\": ";
+
+    /** The form of Hermes and Qwen, which a model without one of its own is most likely to have seen. */
+    static final CallForm GENERIC = calls("", "<tool_call>\n" + JSON_HEAD, "}\n</tool_call>", "\n", "", null);
+
+    /** gpt-oss orders a call's header otherwise than its template does. */
+    static final ReplyForm HARMONY = harmony();
+
+    /** The templates of these families list tools, but write no earlier calls or leave their names out. */
+    private static final List<Map.Entry<String, CallForm>> CALLS = List.of(
+            // Granite 3
+            Map.entry("<|tool_call|>", calls("<|tool_call|>[", JSON_HEAD, "}", ", ", "]", null)),
+            // Kimi K2
+            Map.entry(
+                    "<|tool_calls_section_begin|>",
+                    calls(
+                            "<|tool_calls_section_begin|>",
+                            "<|tool_call_begin|>functions." + NAME + ":" + INDEX + "<|tool_call_argument_begin|>",
+                            "<|tool_call_end|>",
+                            "",
+                            "<|tool_calls_section_end|>",
+                            null)),
+            // LFM2
+            Map.entry(
+                    "List of tools: ",
+                    calls("<|tool_call_start|>[", NAME + "(", ")", ", ", "]<|tool_call_end|>", keywordArguments())),
+            // YandexGPT
+            Map.entry("[TOOL_CALL_START]", calls("", "[TOOL_CALL_START]" + NAME + "\n", "", "\n", "", null)));
+
+    record Tags(String open, String close) {}
+
+    static final Tags THINK = new Tags("<think>", "</think>");
+
+    /** Many templates mention their tags for thoughts without ever writing a thought. */
+    private static final List<Tags> THOUGHTS =
+            List.of(THINK, new Tags("[THINK]", "[/THINK]"), new Tags("<|inner_prefix|>", "<|inner_suffix|>"));
+
+    private KnownForms() {}
+
+    static Optional<CallForm> calls(String source) {
+        return CALLS.stream()
+                .filter(known -> source.contains(known.getKey()))
+                .map(Map.Entry::getValue)
+                .findFirst();
+    }
+
+    static Optional<Tags> thoughts(String source) {
+        return THOUGHTS.stream()
+                .filter(tags -> source.contains(tags.open) || source.contains(tags.close))
+                .findFirst();
+    }
+
+    private static CallForm calls(
+            String open, String head, String tail, String separator, String close, @Nullable PairForm pairs) {
+        return new CallForm(
+                Marker.of(open + head), Marker.of(tail), Marker.of(separator + head), Marker.of(close), pairs);
+    }
+
+    private static PairForm keywordArguments() {
+        var pair = new PairForm.Variant(Marker.of(KEY + "="), Marker.of(""), PairForm.Content.LITERAL);
+        return new PairForm(List.of(pair), Marker.of(", "), PairForm.Notation.PYTHON, false);
+    }
+
+    private static ReplyForm harmony() {
+        String recipient = " to=functions." + NAME;
+        List<String> calls = new ArrayList<>();
+        List<String> texts = new ArrayList<>();
+        for (String type : List.of("", " <|constrain|>json", " json", " code")) {
+            for (String channel : List.of("commentary", "analysis")) {
+                calls.add(CHANNEL + channel + recipient + type + "<|message|>");
+                calls.add(recipient + CHANNEL + channel + type + "<|message|>");
+            }
+            texts.add(CHANNEL + "final" + type + "<|message|>");
+        }
+        texts.add(CHANNEL + "commentary<|message|>");
+        Marker end = Marker.of("<|end|><|start|>assistant", "<|start|>assistant", "<|end|>");
+        return new ReplyForm(
+                true,
+                Marker.of(CHANNEL + "analysis<|message|>"),
+                end,
+                new Marker(texts),
+                end,
+                new CallForm(new Marker(calls), Marker.of(""), Marker.NONE, Marker.of(""), null));
+    }
+}

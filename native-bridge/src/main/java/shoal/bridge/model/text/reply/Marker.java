@@ -1,0 +1,94 @@
+package shoal.bridge.model.text.reply;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The fixed text that a model writes at one place of a reply. Private-use characters stand for the parts that vary.
+ *
+ * @param spellings the template's own comes first; a marker without any never matches
+ */
+record Marker(List<String> spellings) {
+    static final String NAME = "\uE000";
+    static final String KEY = "\uE001";
+    static final String ID = "\uE002";
+    static final String INDEX = "\uE003";
+
+    /** Stands for the name of a JSON type other than string. */
+    static final String TYPE = "\uE004";
+
+    static final List<String> TYPES = List.of("number", "integer", "boolean", "null", "array", "object");
+    static final Marker NONE = new Marker(List.of());
+
+    /** Optional white space. Every repetition in a marker is bounded, which keeps the parser linear. */
+    static final String GAP = "\\s{0,64}+";
+
+    static final String NEVER = "(?!)";
+
+    static Marker of(String... spellings) {
+        return new Marker(Stream.of(spellings).distinct().toList());
+    }
+
+    static Marker unlessBlank(String spelling) {
+        return spelling.isBlank() ? NONE : of(spelling);
+    }
+
+    boolean exists() {
+        return !spellings.isEmpty();
+    }
+
+    String text() {
+        return exists() ? spellings.getFirst() : "";
+    }
+
+    /** Adds a changed copy of each spelling. */
+    Marker or(UnaryOperator<String> change) {
+        return of(Stream.concat(spellings.stream(), spellings.stream().map(change))
+                .toArray(String[]::new));
+    }
+
+    /** For each spelling the piece that gives it away: its first tag, or else its beginning. */
+    List<String> signs() {
+        return spellings.stream()
+                .map(each -> Markup.tags(each).stream()
+                        .findFirst()
+                        .orElseGet(() -> each.strip().split("\\p{Co}", -1)[0]))
+                .filter(sign -> !sign.isEmpty())
+                .distinct()
+                .toList();
+    }
+
+    /** As {@link #regex(String)}, with any name. */
+    String regex() {
+        return regex("[\\w.-]{1,128}+");
+    }
+
+    /** Matches from the first to the last visible character, with any spacing between units. Only names and keys are captured. */
+    String regex(String names) {
+        return exists()
+                ? spellings.stream().map(each -> regex(each, names)).collect(Collectors.joining("|", "(?:", ")"))
+                : NEVER;
+    }
+
+    private static String regex(String spelling, String names) {
+        List<String> units =
+                Markup.units(spelling).stream().filter(unit -> !unit.isBlank()).toList();
+        List<String> parts = new ArrayList<>();
+        for (int i = 0; i < units.size(); i++) {
+            parts.add(
+                    switch (units.get(i)) {
+                        case NAME -> "(" + names + ")(?![\\w.-])";
+                        case KEY -> i == 0 ? "([\\p{L}\\p{N}_.$@-]{1,128}+)" : "(?!/)([^<>\"\\n]{1,128}?)";
+                        case ID -> "[\\w.:-]{1,64}";
+                        case INDEX -> "\\d{1,6}";
+                        case TYPE -> "(?:" + String.join("|", TYPES) + ")";
+                        default -> Pattern.quote(units.get(i));
+                    });
+        }
+        return String.join(GAP, parts);
+    }
+}

@@ -1,0 +1,220 @@
+package shoal.bridge.model.text.reply;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.ChatEncoder;
+import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.codec.base.MalformedException;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Writes into the messages what a template leaves out: the list of tools, earlier calls, or their results. Immutable. */
+final class ToolPrompt {
+    private static final CallForm.Call EXAMPLE = new CallForm.Call("tool_name", Map.of("parameter", "value"));
+
+    private final Samples samples;
+    private final CallForm form;
+    private final boolean listsTools;
+    private final boolean writesCalls;
+    private final boolean showsResults;
+    private final boolean needsDescriptions;
+    private final boolean needsAlternation;
+
+    /** The form's tags pass through the template as secret placeholders, since no text of a message may become a control token. */
+    private final Map<String, String> placeholders = new HashMap<>();
+
+    ToolPrompt(Samples samples, ReplyForm form, boolean writesCalls) {
+        this.samples = samples;
+        this.form = form.calls();
+        this.writesCalls = writesCalls;
+        listsTools = samples.listsTools();
+        // A template that knows no tools may print any role, but its model has never seen the role "tool".
+        showsResults = (listsTools || writesCalls) && samples.showsResults(writesCalls);
+        needsDescriptions = !samples.acceptsUndescribedTools();
+        needsAlternation = !samples.acceptsTwoQuestions();
+        form.markers()
+                .flatMap(marker -> Markup.tags(marker.text()).stream())
+                .forEach(tag -> placeholders.put(tag, UUID.randomUUID().toString()));
+    }
+
+    /** @param begun the beginning of the answer */
+    int[] encode(
+            ChatEncoder encoder,
+            List<?> given,
+            List<?> tools,
+            Map<String, ? extends @Nullable Object> variables,
+            String begun) {
+        try {
+            return encode(encoder, given, tools, variables, begun, listsTools);
+        } catch (TemplateException failure) {
+            if (failure.raisedByTemplate() || tools.isEmpty() || !listsTools) {
+                throw failure;
+            }
+            // Templates that print schemas in a notation of their own fail on keywords that their authors did not
+            // expect.
+            return encode(encoder, given, tools, variables, begun, false);
+        }
+    }
+
+    private int[] encode(
+            ChatEncoder encoder,
+            List<?> given,
+            List<?> tools,
+            Map<String, ? extends @Nullable Object> variables,
+            String begun,
+            boolean templateLists) {
+        List<Map<Object, @Nullable Object>> messages = new ArrayList<>();
+        boolean usesTools = !tools.isEmpty();
+        for (Object each : given) {
+            if (!(each instanceof Map<?, ?> fields)) {
+                throw new MalformedException("each message must be an object with a role and a content");
+            }
+            usesTools |= "tool".equals(fields.get("role"));
+            messages.add(rewritten(fields));
+        }
+        if (!tools.isEmpty() && !templateLists) {
+            addInstruction(messages, tools);
+        }
+        Map<String, @Nullable Object> all = new HashMap<>(samples.variablesFor(tools));
+        all.putAll(variables);
+        List<?> offered = listsTools && !templateLists
+                ? List.of()
+                : needsDescriptions ? tools.stream().map(ToolPrompt::described).toList() : tools;
+        return encoder.encode(
+                usesTools && needsAlternation ? alternating(messages) : messages,
+                tools.isEmpty() || !samples.acceptsTools() ? null : offered,
+                all,
+                begun,
+                this::expand);
+    }
+
+    private Map<Object, @Nullable Object> rewritten(Map<?, ?> given) {
+        Map<Object, @Nullable Object> message = new LinkedHashMap<>(given);
+        if (!writesCalls && message.remove("tool_calls") instanceof List<?> calls && !calls.isEmpty()) {
+            append(message, form.write(calls.stream().map(ToolPrompt::call).toList(), this::hide));
+        }
+        if (!showsResults && "tool".equals(message.get("role"))) {
+            return message("user", "<tool_response>\n" + text(message) + "\n</tool_response>");
+        }
+        return message;
+    }
+
+    private static CallForm.Call call(Object given) {
+        Map<?, ?> function = Tool.function(given);
+        Object arguments = function.get("arguments");
+        if (arguments instanceof String text && Literals.parse(text).isObject()) {
+            arguments = JsonMapper.shared().readValue(text, Object.class);
+        }
+        return new CallForm.Call(
+                String.valueOf(function.get("name")), arguments == null || arguments.equals("") ? Map.of() : arguments);
+    }
+
+    private void addInstruction(List<Map<Object, @Nullable Object>> messages, List<?> tools) {
+        if (messages.isEmpty() || !isSystem(messages.getFirst())) {
+            messages.addFirst(message("system", ""));
+        }
+        var instruction = new StringBuilder("You can call these tools:\n");
+        tools.forEach(tool ->
+                instruction.append(Literals.spacedJson(Tool.function(tool))).append('\n'));
+        append(messages.getFirst(), instruction + "To call one, write:\n" + form.write(List.of(EXAMPLE), this::hide));
+    }
+
+    /** Joins neighbours of one role. Agents send several user messages in a row, and results may have become such. */
+    private static List<?> alternating(List<Map<Object, @Nullable Object>> messages) {
+        messages.stream()
+                .dropWhile(ToolPrompt::isSystem)
+                .filter(ToolPrompt::isSystem)
+                .forEach(later -> later.put("role", "user"));
+        List<Map<Object, @Nullable Object>> joined = new ArrayList<>();
+        for (int start = 0, end = 1; start < messages.size(); start = end++) {
+            Object role = messages.get(start).get("role");
+            while (end < messages.size()
+                    && !"tool".equals(role)
+                    && messages.get(end - 1).get("tool_calls") == null
+                    && Objects.equals(role, messages.get(end).get("role"))) {
+                end++;
+            }
+            joined.add(messages.get(end - 1));
+            if (end - start > 1) {
+                joined.getLast()
+                        .put(
+                                "content",
+                                messages.subList(start, end).stream()
+                                        .map(ToolPrompt::text)
+                                        .collect(Collectors.joining("\n")));
+            }
+        }
+        return joined;
+    }
+
+    private static boolean isSystem(Map<Object, @Nullable Object> message) {
+        return "system".equals(message.get("role")) || "developer".equals(message.get("role"));
+    }
+
+    /** Fills in the optional fields of a tool, for templates that fail without them. */
+    private static Object described(Object tool) {
+        Map<Object, @Nullable Object> function = copy(Tool.function(tool));
+        Map<Object, @Nullable Object> parameters = copy(function.get("parameters"));
+        Map<Object, @Nullable Object> properties = copy(parameters.get("properties"));
+        properties.replaceAll((_, schema) -> {
+            Map<Object, @Nullable Object> property = copy(schema);
+            property.putIfAbsent("description", "");
+            return property;
+        });
+        parameters.putIfAbsent("type", "object");
+        parameters.put("properties", properties);
+        function.putIfAbsent("description", "");
+        function.put("parameters", parameters);
+        Map<Object, @Nullable Object> wrapper = copy(Map.of("type", "function"));
+        wrapper.put("function", function);
+        return wrapper;
+    }
+
+    private static Map<Object, @Nullable Object> copy(@Nullable Object object) {
+        return object instanceof Map<?, ?> fields ? new LinkedHashMap<>(fields) : new LinkedHashMap<>();
+    }
+
+    private static Map<Object, @Nullable Object> message(String role, String content) {
+        Map<Object, @Nullable Object> message = copy(Map.of("role", role));
+        message.put("content", content);
+        return message;
+    }
+
+    private static void append(Map<Object, @Nullable Object> message, String more) {
+        String text = text(message);
+        message.put("content", text.isEmpty() ? more : text + "\n" + more);
+    }
+
+    static String text(Map<?, ?> message) {
+        return switch (message.get("content")) {
+            case null -> "";
+            case String text -> text;
+            case List<?> parts ->
+                parts.stream()
+                        .map(part -> part instanceof Map<?, ?> fields && fields.get("text") instanceof String text
+                                ? text
+                                : Literals.spacedJson(part))
+                        .collect(Collectors.joining("\n"));
+            case Object other -> Literals.spacedJson(other);
+        };
+    }
+
+    /** Makes the tags of a marker count as the template's own text. */
+    String hide(String markup) {
+        return Markup.TAG.matcher(markup).replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
+    }
+
+    private String expand(String prompt) {
+        String expanded = prompt;
+        for (Map.Entry<String, String> tag : placeholders.entrySet()) {
+            expanded = expanded.replace(tag.getValue(), tag.getKey());
+        }
+        return expanded;
+    }
+}

@@ -1,0 +1,56 @@
+package shoal.bridge.model.text.reply;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.json.JsonMapper;
+
+/** What a parser must know of a request's tools: their names, and their parameters' types if the model's form leaves those open. */
+public final class ToolSignatures {
+    public static final ToolSignatures NONE = new ToolSignatures(Map.of());
+
+    private static final int NESTED_DEPTH = 6;
+
+    private final Map<String, ValueType> byName;
+
+    private ToolSignatures(Map<String, ValueType> byName) {
+        this.byName = byName;
+    }
+
+    static ToolSignatures of(List<Tool> tools, @Nullable PairForm pairs) {
+        Map<String, ValueType> byName = new TreeMap<>();
+        for (Tool tool : tools) {
+            byName.put(
+                    tool.name(),
+                    pairs == null
+                            ? ValueType.ANY
+                            : tool.type(pairs.notation() == PairForm.Notation.NESTED_PAIRS ? NESTED_DEPTH : 1));
+        }
+        return new ToolSignatures(byName);
+    }
+
+    /** @throws JacksonException if {@link #toJson} did not write the text */
+    public static ToolSignatures fromJson(String json) {
+        return new ToolSignatures(JsonMapper.shared().readValue(json, new TypeReference<Map<String, ValueType>>() {}));
+    }
+
+    /** One line, from which another process can parse the same reply. */
+    public String toJson() {
+        return JsonMapper.shared().writeValueAsString(byName);
+    }
+
+    public boolean isEmpty() {
+        return byName.isEmpty();
+    }
+
+    Set<String> names() {
+        return byName.keySet();
+    }
+
+    ValueType parameters(String name) {
+        return byName.getOrDefault(name, ValueType.ANY);
+    }
+}

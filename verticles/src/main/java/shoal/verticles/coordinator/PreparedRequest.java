@@ -1,0 +1,101 @@
+package shoal.verticles.coordinator;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.model.text.reply.Continuation;
+import shoal.bridge.model.text.reply.ReplyDecoder;
+import shoal.bridge.model.text.reply.ToolSignatures;
+import shoal.codec.base.MalformedException;
+import shoal.codec.command.CommandException;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * A request that is ready to run: its prompt's tokens, its sampling with the grammar that its tools call for, and its decoder.
+ *
+ * <p>A standby coordinator needs the tools and the continuation to decode the same events. The journal carries them as a comment
+ * before the grammar, the only field of {@link Frame.JournalBegun} with room for them, so that older coordinators can follow it.
+ */
+record PreparedRequest(
+        List<Integer> prompt, Sampling sampling, Continuation from, ToolSignatures tools, ReplyDecoder decoder) {
+    private static final String COMMENT = "# shoal reply ";
+
+    /** Stands for no grammar after the comment, because a comment alone is no GBNF. */
+    private static final String ANY_TEXT = "root ::= .* # no grammar";
+
+    /** Blocks. @throws CommandException if the request cannot be run */
+    static PreparedRequest of(Model model, Local.Prompt asked, Sampling sampling, List<String> stop) {
+        List<Integer> prompt = model.runnable(asked, sampling);
+        ChatFormat format = model.chat();
+        if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
+            return new PreparedRequest(
+                    prompt,
+                    sampling,
+                    Continuation.NONE,
+                    ToolSignatures.NONE,
+                    ReplyDecoder.plain(model.tokenizer(), stop));
+        }
+        try {
+            Continuation from = Continuation.of(chat.messages(), chat.variables());
+            ToolSignatures tools = format.signatures(chat.tools(), chat.toolChoice());
+            String grammar = sampling.grammar();
+            if (grammar.isEmpty() || chat.responseSchema() != null) {
+                grammar = format.grammar(prompt, from, chat.tools(), chat.toolChoice(), chat.responseSchema());
+                if (!fits(grammar)) {
+                    throw new CommandException("the grammar of these schemas has more than "
+                            + Sampling.MAX_GRAMMAR_BYTES + " bytes; offer fewer tools, or name one in tool_choice");
+                }
+                model.check(sampling.withGrammar(grammar));
+            }
+            return new PreparedRequest(
+                    prompt,
+                    sampling.withGrammar(grammar),
+                    from,
+                    tools,
+                    format.decoder(prompt, from, tools, stop, grammar));
+        } catch (MalformedException refused) {
+            throw new CommandException(String.valueOf(refused.getMessage()));
+        }
+    }
+
+    /** The request that another coordinator has journalled. */
+    static PreparedRequest inherited(Model model, Frame.JournalBegun begun) {
+        String grammar = begun.sampling().grammar();
+        Continuation from = Continuation.NONE;
+        ToolSignatures tools = ToolSignatures.NONE;
+        if (grammar.startsWith(COMMENT)) {
+            String[] lines = grammar.split("\n", 2);
+            String[] fields = lines[0].substring(COMMENT.length()).split(" ", 2);
+            from = Continuation.valueOf(fields[0]);
+            tools = ToolSignatures.fromJson(fields[1]);
+            grammar = lines[1].equals(ANY_TEXT) ? "" : lines[1];
+        }
+        ChatFormat format = model.chat();
+        ReplyDecoder decoder = format != null
+                        && JsonMapper.shared()
+                                .readTree(begun.form())
+                                .path("chat")
+                                .asBoolean(false)
+                ? format.decoder(begun.prompt(), from, tools, begun.stop(), grammar)
+                : ReplyDecoder.plain(model.tokenizer(), begun.stop());
+        return new PreparedRequest(begun.prompt(), begun.sampling().withGrammar(grammar), from, tools, decoder);
+    }
+
+    /** The sampling as the journal holds it; null if the tools leave it too large. */
+    @Nullable Sampling journalled() {
+        String grammar = sampling.grammar();
+        if (tools.isEmpty() && from == Continuation.NONE && !grammar.startsWith(COMMENT)) {
+            return sampling;
+        }
+        String both = COMMENT + from + " " + tools.toJson() + "\n" + (grammar.isEmpty() ? ANY_TEXT : grammar);
+        return fits(both) ? sampling.withGrammar(both) : null;
+    }
+
+    private static boolean fits(String grammar) {
+        return grammar.getBytes(StandardCharsets.UTF_8).length <= Sampling.MAX_GRAMMAR_BYTES;
+    }
+}
