@@ -32,7 +32,7 @@ public final class LayerBytes {
         if (layers.last() >= count) {
             throw new MalformedException("layers " + layers + " are asked for, the model has 0-" + (count - 1));
         }
-        boolean tied = model.tensor("output.weight") == null;
+        boolean tied = SplitPlanner.hasTiedHead(model);
         var ranges = new ArrayList<ByteRange>();
         ranges.add(header(model));
         for (TensorInfo tensor : model.tensors()) {

@@ -22,7 +22,7 @@ public final class LayerWeights {
         int count = SplitPlanner.layerCount(model);
         var memory = new long[count];
         var token = new long[count];
-        boolean tied = model.tensor("output.weight") == null;
+        boolean tied = SplitPlanner.hasTiedHead(model);
         for (TensorInfo tensor : model.tensors()) {
             int layer = SplitPlanner.layerOf(tensor.name(), count);
             if (layer >= 0) {
@@ -73,7 +73,7 @@ public final class LayerWeights {
     public static List<TensorInfo> passed(Gguf file, LayerRange layers) {
         int count = SplitPlanner.layerCount(file);
         boolean last = layers.last() == count - 1;
-        boolean tied = file.tensor("output.weight") == null;
+        boolean tied = SplitPlanner.hasTiedHead(file);
         return file.tensors().stream()
                 .filter(tensor -> {
                     int layer = SplitPlanner.layerOf(tensor.name(), count);

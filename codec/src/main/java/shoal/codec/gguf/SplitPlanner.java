@@ -78,7 +78,7 @@ public final class SplitPlanner {
         int layerCount = layerCount(whole);
         var layerBytes = new long[layerCount];
         long lastBytes = 0;
-        boolean tied = whole.tensor("output.weight") == null;
+        boolean tied = hasTiedHead(whole);
         for (TensorInfo tensor : whole.tensors()) {
             int layer = layerOf(tensor.name(), layerCount);
             if (layer >= 0) {
@@ -100,7 +100,7 @@ public final class SplitPlanner {
         Gguf whole = model.whole();
         int layerCount = layerBytes.length;
         int shardCount = ranges.size();
-        boolean tied = whole.tensor("output.weight") == null;
+        boolean tied = hasTiedHead(whole);
         var shardOfLayer = new int[layerCount];
         var tensors = new ArrayList<List<Integer>>();
         for (int i = 0; i < shardCount; i++) {
@@ -155,6 +155,11 @@ public final class SplitPlanner {
         return layer;
     }
 
+    /** Whether the token embedding is also the output matrix. A model that pools has no output matrix. */
+    public static boolean hasTiedHead(Gguf model) {
+        return model.tensor("output.weight") == null && model.intValue(model.architecture() + ".pooling_type", 0) <= 0;
+    }
+
     /** Whether a tensor outside of the layers belongs to a shard that is the first, the last, both or neither. */
     static boolean belongs(String name, boolean first, boolean last, boolean tied) {
         if (name.equals("token_embd.weight") && tied) {
@@ -163,7 +168,7 @@ public final class SplitPlanner {
         if (name.startsWith("token_embd") || name.startsWith("token_types") || name.startsWith("position_embd")) {
             return first;
         }
-        if (name.startsWith("output") || name.startsWith("cls")) {
+        if (name.startsWith("output") || name.startsWith("cls") || name.startsWith("dense_")) {
             return last;
         }
         return true;

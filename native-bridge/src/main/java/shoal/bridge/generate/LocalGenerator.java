@@ -70,6 +70,7 @@ public final class LocalGenerator implements AutoCloseable {
 
     private static LocalGenerator open(
             TensorSource source, Tokenizer tokenizer, StageSettings settings, int stageCount, int chunk) {
+        Architectures.requireGenerator(source.header());
         ModelConfig config = Architectures.config(source.header());
         if (stageCount < 1 || stageCount > config.layers() || chunk < 1) {
             throw new IllegalArgumentException(stageCount + " stages and chunks of " + chunk + " tokens, allowed 1.."

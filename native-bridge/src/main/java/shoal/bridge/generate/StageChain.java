@@ -20,6 +20,7 @@ final class StageChain implements AutoCloseable {
     private final List<SequenceMemory> sequences = new ArrayList<>();
 
     StageChain(TensorSource source, StageSettings settings, Perplexity.Pipeline pipeline) {
+        Architectures.requireGenerator(source.header());
         this.pipeline = pipeline;
         int layers = Architectures.config(source.header()).layers();
         int count = pipeline.stages();

@@ -66,6 +66,25 @@ public final class Exponential {
         return x / (1f + exp(-2f * y));
     }
 
+    /**
+     * x / 2 * (1 + erf(x / sqrt(2))), the GELU that BERT was trained with. Absolute error under 2e-6 (Abramowitz and Stegun, 7.1.28).
+     * It has no branches, so the JIT compiler can vectorise a loop over it.
+     */
+    public static float erfGelu(float x) {
+        float size = Math.abs(x);
+        float z = size * 0.70710678f;
+        float p = Math.fma(4.30638e-5f, z, 2.765672e-4f);
+        p = Math.fma(p, z, 1.520143e-4f);
+        p = Math.fma(p, z, 9.2705272e-3f);
+        p = Math.fma(p, z, 4.22820123e-2f);
+        p = Math.fma(p, z, 7.05230784e-2f);
+        p = Math.fma(p, z, 1f);
+        p *= p;
+        p *= p;
+        p *= p;
+        return 0.5f * (x + size - size / (p * p));
+    }
+
     /** By a polynomial of degree 11 below 0.625 (Cephes, tanhf), else by {@link #exp}. Relative error under 3e-7. */
     public static float tanh(float x) {
         float size = Math.abs(x);

@@ -96,6 +96,33 @@ public sealed interface Op {
     /** sum[t,c] += term[t,c] / (1 + exp(-gate[t])). gate: (T, 1). */
     record AddGated(Slot term, Slot gate, Slot sum) implements Op {}
 
+    /** Operations of encoders. Only CPU kernels have them, and each slice of a batch must be a whole text. */
+    sealed interface WholeText extends Op {}
+
+    /** values[t] += the row of table at the token's position. table: (context length, hidden). */
+    record AddPositions(PreparedWeights table, Slot values) implements WholeText {}
+
+    /**
+     * values[t] += row 0 of table up to and including the first separator of the token's text, and row 1 after it.
+     *
+     * @param separator a token id; -1 gives every token row 0
+     */
+    record AddTokenTypes(PreparedWeights table, int separator, Slot values) implements WholeText {}
+
+    /**
+     * As {@link Attention}, but a token also sees later ones.
+     *
+     * @param reach position p sees p - reach .. p + reach, as far as its text goes
+     */
+    record BidirectionalAttention(int layer, Slot queries, int heads, float scale, int reach, Slot out)
+            implements WholeText {}
+
+    /** values[t,c] = gelu(values[t,c]), with {@link Exponential#erfGelu}. */
+    record ErfGelu(Slot values) implements WholeText {}
+
+    /** Replaces the last row of each text by the mean of its first rows, at most that many, so that a head can select it. */
+    record Pool(Slot values, int rows) implements WholeText {}
+
     /** A matrix and, if there is one, its bias: one value per row. */
     record Linear(PreparedWeights weights, float @Nullable [] bias) {}
 

@@ -23,6 +23,11 @@ public record OpUse(List<Slot> reads, @Nullable Slot overwritten) {
             case Op.Attention attention -> new OpUse(List.of(attention.queries()), attention.out());
             case Op.SelectRows(Slot in, Slot out) -> new OpUse(List.of(in), out);
             case Op.Experts experts -> new OpUse(List.of(experts.in()), experts.out());
+            case Op.BidirectionalAttention attention -> new OpUse(List.of(attention.queries()), attention.out());
+            case Op.AddPositions positions -> new OpUse(List.of(positions.values()), null);
+            case Op.AddTokenTypes types -> new OpUse(List.of(types.values()), null);
+            case Op.ErfGelu(Slot values) -> new OpUse(List.of(values), null);
+            case Op.Pool(Slot values, int _) -> new OpUse(List.of(values), null);
             case Op.RmsNormRuns norm -> new OpUse(List.of(norm.values()), null);
             case Op.Rope rope -> new OpUse(List.of(rope.values()), null);
             case Op.Gelu(Slot values) -> new OpUse(List.of(values), null);

@@ -128,7 +128,15 @@ public final class ProgramCut {
                         experts.used(),
                         experts.normalise(),
                         experts.out());
+            case Op.BidirectionalAttention(int layer, Slot queries, int heads, float scale, int reach, Slot out) ->
+                new Op.BidirectionalAttention(layer - layers, queries, heads, scale, reach, out);
+            case Op.AddPositions(PreparedWeights table, Slot values) ->
+                new Op.AddPositions(weights.apply(table), values);
+            case Op.AddTokenTypes(PreparedWeights table, int separator, Slot values) ->
+                new Op.AddTokenTypes(weights.apply(table), separator, values);
             case Op.RmsNorm _,
+                    Op.ErfGelu _,
+                    Op.Pool _,
                     Op.RmsNormRuns _,
                     Op.LayerNorm _,
                     Op.Rope _,

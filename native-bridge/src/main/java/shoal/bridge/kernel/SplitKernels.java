@@ -96,6 +96,9 @@ public final class SplitKernels implements Kernels {
     }
 
     private static int layersOf(Share share, StageProgram program) {
+        if (program.needsWholeTexts()) {
+            return 0; // Devices lack these operations, and the last share is the CPU's.
+        }
         return share.layers() == AS_MANY_AS_FIT ? share.kernels().layersThatFit(program) : share.layers();
     }
 

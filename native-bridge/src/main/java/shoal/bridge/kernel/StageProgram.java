@@ -34,6 +34,11 @@ public record StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> b
         return !body.isEmpty() && body.getFirst() instanceof Op.Embed;
     }
 
+    /** Whether it has operations of {@link Op.WholeText}. */
+    public boolean needsWholeTexts() {
+        return body.stream().anyMatch(Op.WholeText.class::isInstance);
+    }
+
     public boolean givesLogits() {
         return !head.isEmpty();
     }

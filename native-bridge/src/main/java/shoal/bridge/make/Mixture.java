@@ -9,7 +9,8 @@ import shoal.codec.gguf.TensorInfo;
 /**
  * Which tensor gets which type in a file of a {@link FileType}: llama.cpp's rule for files quantised without an importance matrix
  * (src/llama-quant.cpp, llama_tensor_get_type, v0.5.0). What matters most to quality gets more bits: the output matrix, and in the
- * types _M and _L values and feed-forward outputs of some layers. Vectors, norms and the experts' gates stay as they are.
+ * types _M and _L values and feed-forward outputs of some layers. Vectors, norms, the experts' gates and BERT's tables of
+ * positions and token types stay as they are.
  *
  * <p>Counts layers as it goes: ask once per tensor, in the order of {@link #ordered}.
  */
@@ -68,6 +69,8 @@ final class Mixture {
         return name.endsWith("weight")
                 && dimensionCount(tensor) >= 2
                 && !name.endsWith("_norm.weight")
+                && !name.equals("position_embd.weight")
+                && !name.equals("token_types.weight")
                 && !name.contains("ffn_gate_inp.weight");
     }
 

@@ -9,6 +9,11 @@ public interface Architecture {
     /** As {@code general.architecture} has it. */
     String name();
 
+    /** Whether its models attend in both directions, and so give embeddings or scores but no text. */
+    default boolean isEncoder() {
+        return false;
+    }
+
     /** Reads and bounds the measures, as most families name them. @throws shoal.codec.base.MalformedException naming the key */
     default ModelConfig config(Gguf header) {
         return ModelConfig.read(header);

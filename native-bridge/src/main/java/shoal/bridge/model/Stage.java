@@ -3,6 +3,7 @@ package shoal.bridge.model;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.NoNumberException;
@@ -26,6 +27,7 @@ public final class Stage implements AutoCloseable {
     private final int contextLength;
     private final StageMemory memory;
     private final TensorSource source;
+    private final @Nullable Pooling pooling;
     private volatile int layersHere;
 
     /** @param source the weights, to be looked at again if results are no numbers */
@@ -36,6 +38,19 @@ public final class Stage implements AutoCloseable {
             int contextLength,
             StageMemory memory,
             TensorSource source) {
+        this(config, range, compiled, contextLength, memory, source, null);
+    }
+
+    /** @param pooling null for a model that generates text */
+    public Stage(
+            ModelConfig config,
+            LayerRange range,
+            CompiledStage compiled,
+            int contextLength,
+            StageMemory memory,
+            TensorSource source,
+            @Nullable Pooling pooling) {
+        this.pooling = pooling;
         this.source = source;
         this.config = config;
         this.range = range;
@@ -57,6 +72,11 @@ public final class Stage implements AutoCloseable {
 
     public ModelConfig config() {
         return config;
+    }
+
+    /** Null for a model that generates text. Otherwise a last stage gives a text's vector in place of its last token's logits. */
+    public @Nullable Pooling pooling() {
+        return pooling;
     }
 
     public LayerRange range() {
@@ -82,9 +102,12 @@ public final class Stage implements AutoCloseable {
         return memory;
     }
 
-    /** F32 values per row of output: hidden, or the vocabulary's size from a last stage. */
+    /** F32 values per row of output: hidden, or from a last stage the size of the vocabulary or of the pooled vector. */
     public int outputWidth() {
-        return isLast() ? config.vocabulary() : config.hidden();
+        if (!isLast()) {
+            return config.hidden();
+        }
+        return pooling == null ? config.vocabulary() : pooling.width();
     }
 
     /** Bytes that {@link #run} writes for this batch. */

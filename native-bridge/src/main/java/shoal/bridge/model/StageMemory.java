@@ -4,6 +4,7 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
 
 /**
@@ -42,7 +43,7 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken) {
             }
         }
         if (name.startsWith("token_embd")) {
-            return first || last && header.tensor("output.weight") == null;
+            return first || last && SplitPlanner.hasTiedHead(header);
         }
         return !name.startsWith("output") || last;
     }

@@ -10,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -92,11 +93,13 @@ class RandomModelTest {
     }
 
     @Test
-    void everyArchitectureThatRunsCanBeMade() {
+    void everyArchitectureThatGeneratesCanBeMade() {
         Set<String> made = Recipe.all().stream()
                 .map(recipe -> recipe.family().architecture())
                 .collect(Collectors.toSet());
-        assertEquals(Set.copyOf(Architectures.names()), made);
+        var generators = new HashSet<>(Architectures.names());
+        generators.removeAll(Set.of("bert", "nomic-bert", "gemma-embedding"));
+        assertEquals(generators, made);
     }
 
     @ParameterizedTest

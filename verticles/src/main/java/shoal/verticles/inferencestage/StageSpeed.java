@@ -26,10 +26,11 @@ final class StageSpeed {
                     arena.allocate((long) Float.BYTES * stage.config().hidden(), Float.BYTES);
             MemorySegment output = arena.allocate((long) Float.BYTES * stage.outputWidth(), Float.BYTES);
             for (int position = 0; position < tokens && (position == 0 || System.nanoTime() < until); position++) {
+                int start = stage.pooling() == null ? position : 0; // An encoder cannot continue a sequence.
                 int token = position % stage.config().vocabulary();
                 Batch batch = stage.isFirst()
-                        ? Batch.ofTokens(sequence, position, new int[] {token}, Batch.Wanted.LAST)
-                        : Batch.ofActivations(sequence, position, 1, input, Batch.Wanted.LAST);
+                        ? Batch.ofTokens(sequence, start, new int[] {token}, Batch.Wanted.LAST)
+                        : Batch.ofActivations(sequence, start, 1, input, Batch.Wanted.LAST);
                 long began = System.nanoTime();
                 stage.run(batch, output);
                 best = Math.min(best, System.nanoTime() - began);

@@ -73,6 +73,9 @@ public final class DeviceKernels implements Kernels {
     /** @throws IllegalArgumentException if the device has no room for it, with the numbers; nothing is held then */
     @Override
     public CompiledStage compile(StageProgram program) {
+        if (program.needsWholeTexts()) {
+            throw new IllegalArgumentException("encoder models run on the CPU only; choose CPU kernels");
+        }
         synchronized (device) {
             return new DeviceStage(program, device, products, withGraphs);
         }

@@ -171,6 +171,7 @@ final class StageLaunches implements DeviceResource {
             case Op.Attention seen -> attention.launch(seen, batch, null);
             case Op.Gate(Slot gate, Slot up, Op.Gating gating) ->
                 gate(room.slot(gate), room.slot(up), gating, rows * gate.width());
+            case Op.WholeText _ -> throw new IllegalStateException("an encoder was compiled for a device");
             case Op.Gelu(Slot values) ->
                 each("gelu", rows * values.width(), memory(room.slot(values).change()));
             case Op.Scale(Slot values, float factor) ->

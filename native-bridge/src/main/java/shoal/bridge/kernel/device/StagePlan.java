@@ -146,6 +146,7 @@ final class StagePlan {
                     Op.SoftCap _,
                     Op.Add _,
                     Op.AddGated _,
+                    Op.WholeText _,
                     Op.SelectRows _ -> List.of();
         };
     }

@@ -97,6 +97,7 @@ final class StageResources implements DeviceResource {
                         Op.SoftCap _,
                         Op.Add _,
                         Op.AddGated _,
+                        Op.WholeText _,
                         Op.SelectRows _ -> {}
             }
         }

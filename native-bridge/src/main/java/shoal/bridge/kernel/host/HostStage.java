@@ -33,6 +33,8 @@ final class HostStage implements CompiledStage {
     private final ComputePool pool;
     private final MatrixProducts products;
     private final BatchAttention attentions;
+    private final WholeTextOperations wholeTexts;
+    private final boolean needsWholeTexts;
     private final HostPages pages;
     private final HostBuffer[] buffers;
     private final Map<RopeTable, float[]> angles = new IdentityHashMap<>();
@@ -54,6 +56,8 @@ final class HostStage implements CompiledStage {
         buffers = program.slots().stream()
                 .map(slot -> new HostBuffer(slot.width()))
                 .toArray(HostBuffer[]::new);
+        wholeTexts = new WholeTextOperations(buffers, operations, pool);
+        needsWholeTexts = program.needsWholeTexts();
     }
 
     @Override
@@ -150,6 +154,10 @@ final class HostStage implements CompiledStage {
     }
 
     private void check(StageBatch batch) {
+        if (needsWholeTexts && batch.slices().stream().anyMatch(slice -> slice.firstPosition() != 0)) {
+            throw new IllegalArgumentException(
+                    "this model reads a text in one piece, so it cannot continue a sequence");
+        }
         batch.check(
                 program,
                 mostPicks(),
@@ -248,6 +256,7 @@ final class HostStage implements CompiledStage {
                         sum.width());
             case Op.SelectRows(Slot in, Slot out) -> select(buffer(in), buffer(out), batch.logitRows());
             case Op.Experts experts -> experts(experts, rows);
+            case Op.WholeText op -> wholeTexts.execute(op, batch);
         }
         return 1;
     }

@@ -1,11 +1,13 @@
 package shoal.bridge.model.arch;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.StageSettings;
@@ -31,7 +33,10 @@ public final class Architectures {
             new OlmoeArchitecture(),
             new GraniteArchitecture(),
             new Starcoder2Architecture(),
-            new StablelmArchitecture());
+            new StablelmArchitecture(),
+            new BertArchitecture(),
+            new NomicBertArchitecture(),
+            new GemmaEmbeddingArchitecture());
 
     private Architectures() {}
 
@@ -67,9 +72,27 @@ public final class Architectures {
         return of(header).config(header);
     }
 
+    /** How the model embeds or ranks, or null if it generates text; a vocabulary file will do. */
+    public static @Nullable Pooling pooling(Gguf header) {
+        return Pooling.read(header, of(header).isEncoder());
+    }
+
+    /** @throws MalformedException if it is an embedding model or a reranker */
+    public static void requireGenerator(Gguf header) {
+        Pooling pooling = pooling(header);
+        if (pooling != null) {
+            throw new MalformedException(pooling.cannotGenerate());
+        }
+    }
+
     /** What a stage of these layers will take. */
     public static StageMemory memory(Gguf header, LayerRange range, CacheType cacheType) {
-        return StageMemory.of(header, config(header), range, cacheType);
+        return StageMemory.of(header, config(header), range, cacheType(header, cacheType));
+    }
+
+    /** An encoder keeps keys and values for one batch only, so rounding them would cost accuracy and save little. */
+    private static CacheType cacheType(Gguf header, CacheType wanted) {
+        return of(header).isEncoder() ? CacheType.F32 : wanted;
     }
 
     /**
@@ -85,12 +108,13 @@ public final class Architectures {
             throw new MalformedException(
                     "layers " + range + " are asked for, the model has 0-" + (config.layers() - 1));
         }
-        StageMemory memory = StageMemory.of(header, config, range, settings.cacheType());
+        CacheType cacheType = cacheType(header, settings.cacheType());
+        StageMemory memory = StageMemory.of(header, config, range, cacheType);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
         Weights weights = new Weights(source, settings.kernels());
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, config.layers());
-        CompiledStage compiled = settings.kernels().compile(program.withCacheType(settings.cacheType()));
-        return new Stage(config, range, compiled, contextLength, memory, source);
+        CompiledStage compiled = settings.kernels().compile(program.withCacheType(cacheType));
+        return new Stage(config, range, compiled, contextLength, memory, source, pooling(header));
     }
 }

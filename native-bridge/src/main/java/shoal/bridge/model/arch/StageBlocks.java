@@ -4,14 +4,20 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
 
 /**
  * The blocks that families are made of; a family's file calls them in its order. They pass three buffers to and fro: x, the
@@ -24,10 +30,14 @@ final class StageBlocks {
         LAYER
     }
 
+    /** The id of [SEP] where a file names none. */
+    private static final int BERT_SEPARATOR = 102;
+
     private final ModelConfig config;
     private final LayerRange range;
     private final Weights weights;
     private final Norm norm;
+    private final @Nullable Pooling pooling;
     private final StageProgram.Builder program = new StageProgram.Builder();
     private final Map<String, Slot> slots = new HashMap<>();
     private final Slot x;
@@ -40,6 +50,7 @@ final class StageBlocks {
         this.range = range;
         this.weights = weights;
         this.norm = norm;
+        pooling = Architectures.pooling(weights.header());
         x = slot("x", config.hidden());
         normed = slot("normed", config.hidden());
         delta = slot("delta", config.hidden());
@@ -66,6 +77,27 @@ final class StageBlocks {
         }
     }
 
+    /** BERT's embedding, if the range begins with it: the norm of the sum of token, token type and, if learned, position. */
+    void embedWithTypes(boolean learnedPositions) {
+        if (range.first() != 0) {
+            return;
+        }
+        Gguf header = weights.header();
+        program.add(new Op.Embed(weights.matrix("token_embd.weight", config.vocabulary(), config.hidden()), delta));
+        if (weights.has("token_types.weight")) {
+            int types = header.intValue("tokenizer.ggml.token_type_count", 2);
+            boolean pairs = types > 1 && pooling != null && pooling.ranks();
+            int separator = pairs ? header.intValue("tokenizer.ggml.seperator_token_id", BERT_SEPARATOR) : -1;
+            program.add(new Op.AddTokenTypes(
+                    weights.matrix("token_types.weight", types, config.hidden()), separator, delta));
+        }
+        if (learnedPositions) {
+            program.add(new Op.AddPositions(
+                    weights.matrix("position_embd.weight", config.contextLength(), config.hidden()), delta));
+        }
+        program.add(norm("token_embd_norm", delta, x));
+    }
+
     /** The range's layers, in order. */
     List<Layer> layers() {
         List<Layer> layers = new ArrayList<>();
@@ -75,9 +107,15 @@ final class StageBlocks {
         return layers;
     }
 
-    /** Output norm and matrix, if the range ends with them; the embedding again where a file has no output matrix. */
+    /**
+     * Output norm and matrix, if the range ends with them; the embedding again where a file has no output matrix. A file that names
+     * a pooling gets that in place of the matrix.
+     */
     void head() {
-        if (isLast()) {
+        if (isLast() && pooling != null) {
+            program.add(norm("output_norm", x, normed));
+            output = new PooledHead(program, weights, pooling).append(normed);
+        } else if (isLast()) {
             Slot picked = slot("picked", config.hidden());
             Slot pickedNormed = slot("picked normed", config.hidden());
             output = slot("logits", config.vocabulary());
@@ -92,15 +130,22 @@ final class StageBlocks {
         }
     }
 
-    void scaleLogits(float factor) {
+    /** The head of an encoder whose layers end with a norm, if the range ends with it. */
+    void pool() {
         if (isLast()) {
+            output = new PooledHead(program, weights, Objects.requireNonNull(pooling)).append(x);
+        }
+    }
+
+    void scaleLogits(float factor) {
+        if (isLast() && pooling == null) {
             program.addHead(new Op.Scale(output, factor));
         }
     }
 
     /** 0 for none. */
     void capLogits(float cap) {
-        if (isLast() && cap != 0) {
+        if (isLast() && pooling == null && cap != 0) {
             program.addHead(new Op.SoftCap(output, cap));
         }
     }
@@ -135,6 +180,9 @@ final class StageBlocks {
         private final Slot values = slot("values", config.kvHeads() * config.headSize());
         private final Slot attended = slot("attended", config.heads() * config.headSize());
 
+        /** What attention and the feed-forward block read. */
+        private Slot input = x;
+
         private Layer(int index) {
             this.index = index;
         }
@@ -144,9 +192,16 @@ final class StageBlocks {
             return index;
         }
 
-        /** normed = norm(x). */
+        /** input = norm(x). A layer that never calls this reads x itself. */
         void norm(String name) {
             program.add(StageBlocks.this.norm(block(name), x, normed));
+            input = normed;
+        }
+
+        /** x = norm(x + delta). */
+        void addDeltaAndNorm(String name) {
+            program.add(new Op.Add(x, delta));
+            program.add(StageBlocks.this.norm(block(name), delta, x));
         }
 
         /** delta = norm(delta), RMS. */
@@ -154,16 +209,16 @@ final class StageBlocks {
             program.add(runs(delta, name, config.hidden()));
         }
 
-        /** From normed, by three matrices or by one with the rows of all three; with biases where the file has them. */
+        /** From input, by three matrices or by one with the rows of all three; with biases where the file has them. */
         void project() {
             if (!weights.has(block("attn_q.weight")) && weights.isExpected(block("attn_qkv.weight"))) {
                 fusedPart("attn_q", 0, queries);
                 fusedPart("attn_k", queries.width(), keys);
                 fusedPart("attn_v", queries.width() + keys.width(), values);
             } else {
-                linear("attn_q", normed, queries);
-                linear("attn_k", normed, keys);
-                linear("attn_v", normed, values);
+                linear("attn_q", input, queries);
+                linear("attn_k", input, keys);
+                linear("attn_v", input, values);
             }
         }
 
@@ -172,11 +227,11 @@ final class StageBlocks {
             int all = queries.width() + keys.width() + values.width();
             String fusedBias = block("attn_qkv.bias");
             program.add(new Op.MatMul(
-                    weights.matrixRows(block("attn_qkv.weight"), all, normed.width(), firstRow, out.width()),
+                    weights.matrixRows(block("attn_qkv.weight"), all, input.width(), firstRow, out.width()),
                     weights.isExpected(fusedBias)
                             ? weights.vectorPart(fusedBias, all, firstRow, out.width())
                             : weights.optionalVector(block(name + ".bias"), out.width()),
-                    normed,
+                    input,
                     out));
         }
 
@@ -197,11 +252,21 @@ final class StageBlocks {
             program.add(new Op.Rope(keys, config.kvHeads(), config.headSize(), table));
         }
 
-        /** delta = output matrix times attention. */
+        /** delta = output matrix times attention. In a model that is not causal, a window is centred on its token. */
         void attend(Op.Scores scores) {
             int cacheLayer = index - range.first();
             program.add(new Op.Store(cacheLayer, keys, values));
-            program.add(new Op.Attention(cacheLayer, queries, config.heads(), scores, attended));
+            if (pooling == null || pooling.causal()) {
+                program.add(new Op.Attention(cacheLayer, queries, config.heads(), scores, attended));
+            } else if (scores.softCap() == 0 && scores.sinks() == null) {
+                int reach = scores.window() == 0 ? Integer.MAX_VALUE : scores.window() / 2;
+                program.add(new Op.BidirectionalAttention(
+                        cacheLayer, queries, config.heads(), scores.scale(), reach, attended));
+            } else {
+                throw new MalformedException(
+                        config.architecture()
+                                + ".attention.causal is false, which is not supported with soft caps or sinks; use another model");
+            }
             linear("attn_output", attended, delta);
         }
 
@@ -219,12 +284,12 @@ final class StageBlocks {
             program.add(new Op.Add(delta, x));
         }
 
-        /** delta = down(gating(gate(normed), up(normed))). */
+        /** delta = down(gating(gate(input), up(input))). */
         void gated(Op.Gating gating) {
             Slot gate = slot("gate", config.feedForward());
             Slot up = slot("up", config.feedForward());
-            linear("ffn_gate", normed, gate);
-            linear("ffn_up", normed, up);
+            linear("ffn_gate", input, gate);
+            linear("ffn_up", input, up);
             program.add(new Op.Gate(gate, up, gating));
             linear("ffn_down", gate, delta);
         }
@@ -233,17 +298,17 @@ final class StageBlocks {
         void gatedFused(Op.Gating gating) {
             Slot gate = slot("gate", config.feedForward());
             Slot up = slot("up", config.feedForward());
-            rows("ffn_up", 2 * config.feedForward(), 0, normed, gate);
-            rows("ffn_up", 2 * config.feedForward(), config.feedForward(), normed, up);
+            rows("ffn_up", 2 * config.feedForward(), 0, input, gate);
+            rows("ffn_up", 2 * config.feedForward(), config.feedForward(), input, up);
             program.add(new Op.Gate(gate, up, gating));
             linear("ffn_down", gate, delta);
         }
 
-        /** delta = down(gelu(up(normed))). */
-        void gelu() {
+        /** delta = down(gelu(up(input))). */
+        void gelu(Function<Slot, Op> gelu) {
             Slot up = slot("up", config.feedForward());
-            linear("ffn_up", normed, up);
-            program.add(new Op.Gelu(up));
+            linear("ffn_up", input, up);
+            program.add(gelu.apply(up));
             linear("ffn_down", up, delta);
         }
 
@@ -251,11 +316,11 @@ final class StageBlocks {
         void experts(Op.Gating gating, boolean normalise) {
             int experts = config.experts();
             if (experts == 0) {
-                throw new shoal.codec.base.MalformedException(
+                throw new MalformedException(
                         config.architecture() + ".expert_count is 0, allowed 1.." + ModelConfig.MAX_EXPERTS);
             }
             program.add(new Op.Experts(
-                    normed,
+                    input,
                     new Op.Linear(
                             weights.matrix(block("ffn_gate_inp.weight"), experts, config.hidden()),
                             weights.optionalVector(block("ffn_gate_inp.bias"), experts)),
@@ -269,17 +334,17 @@ final class StageBlocks {
                     delta));
         }
 
-        /** delta += sigmoid(one row times normed) * a gated layer that every token goes through. */
+        /** delta += sigmoid(one row times input) * a gated layer that every token goes through. */
         void addSharedExpert(Op.Gating gating, int width) {
             Slot gate = slot("shared gate", width);
             Slot up = slot("shared up", width);
             Slot share = slot("shared share", 1);
             Slot out = slot("shared out", config.hidden());
-            linear("ffn_gate_shexp", normed, gate);
-            linear("ffn_up_shexp", normed, up);
+            linear("ffn_gate_shexp", input, gate);
+            linear("ffn_up_shexp", input, up);
             program.add(new Op.Gate(gate, up, gating));
             linear("ffn_down_shexp", gate, out);
-            linear("ffn_gate_inp_shexp", normed, share);
+            linear("ffn_gate_inp_shexp", input, share);
             program.add(new Op.AddGated(out, share, delta));
         }
 

@@ -27,7 +27,7 @@ final class Starcoder2Architecture implements Architecture {
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDelta();
             layer.norm("ffn_norm");
-            layer.gelu();
+            layer.gelu(Op.Gelu::new);
             layer.addDelta();
         }
         stage.head();

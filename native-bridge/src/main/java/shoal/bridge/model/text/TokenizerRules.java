@@ -23,6 +23,9 @@ public record TokenizerRules(boolean nfc, boolean ignoreMerges, Spaces spaces, L
     /** The merges of a SentencePiece-style vocabulary in order of rank, two token ids each. They take the place of the scores. */
     public static final String MERGES = "tokenizer.shoal.merges";
 
+    /** WordPiece takes a word of more characters as unknown. A file with this key is also normalised as its publisher does it. */
+    public static final String MAX_WORD_LENGTH = "tokenizer.shoal.max_word_length";
+
     private static final String NFC = "tokenizer.shoal.nfc";
     private static final String IGNORE_MERGES = "tokenizer.shoal.ignore_merges";
     private static final String SPACES = "tokenizer.shoal.spaces";

@@ -31,7 +31,8 @@ public final class Tokenizers {
                 yield new WordPieceTokenizer(
                         Vocabulary.read(header, Defaults.WORD_PIECE, null),
                         lowerCase,
-                        header.booleanValue("tokenizer.ggml.normalizer.strip_accents", lowerCase));
+                        header.booleanValue("tokenizer.ggml.normalizer.strip_accents", lowerCase),
+                        header.intValue(TokenizerRules.MAX_WORD_LENGTH, 0));
             }
             default ->
                 throw new MalformedException(

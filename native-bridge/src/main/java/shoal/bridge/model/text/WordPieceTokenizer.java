@@ -2,15 +2,19 @@ package shoal.bridge.model.text;
 
 import java.nio.charset.StandardCharsets;
 import java.text.Normalizer;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Locale;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 
 /**
  * BERT's WordPiece as llama.cpp does it (llama-vocab.cpp, llm_tokenizer_wpm): words between white space, punctuation and Chinese
  * characters alone, each spelled by the longest tokens from its left; a word that cannot be spelled is the unknown token. The text
  * does not come back from its tokens: case, accents and white space are lost.
+ *
+ * <p>A file with {@link TokenizerRules#MAX_WORD_LENGTH} follows Hugging Face's tokenizers library where the two differ: it keeps all
+ * letters of a Hangul syllable and the spacing vowel signs of Indic scripts, and takes an overlong word as unknown.
  */
 final class WordPieceTokenizer implements Tokenizer {
     /** In front of the first piece of a word. */
@@ -23,8 +27,11 @@ final class WordPieceTokenizer implements Tokenizer {
     private final boolean lowerCase;
     private final boolean stripAccents;
     private final int longestPiece;
+    private final int maxWordLength;
 
-    WordPieceTokenizer(Vocabulary vocabulary, boolean lowerCase, boolean stripAccents) {
+    /** @param maxWordLength in characters; 0 for llama.cpp's rules */
+    WordPieceTokenizer(Vocabulary vocabulary, boolean lowerCase, boolean stripAccents, int maxWordLength) {
+        this.maxWordLength = maxWordLength;
         this.vocabulary = vocabulary;
         this.lowerCase = lowerCase;
         this.stripAccents = stripAccents;
@@ -45,9 +52,13 @@ final class WordPieceTokenizer implements Tokenizer {
             switch (fragment) {
                 case Fragment.Token(int id) -> ids.add(id);
                 case Fragment.Text(String stretch) -> {
-                    for (String word : words(stretch)) {
-                        spell(WORD_START + word, ids);
-                    }
+                    forEachWord(maxWordLength > 0 ? normaliseAsPublished(stretch) : normalise(stretch), word -> {
+                        if (isUnknown(word)) {
+                            ids.add(vocabulary.unknown());
+                        } else {
+                            spell(WORD_START + word, ids);
+                        }
+                    });
                 }
             }
         }
@@ -55,6 +66,16 @@ final class WordPieceTokenizer implements Tokenizer {
             ids.add(vocabulary.separator());
         }
         return ids.toArray();
+    }
+
+    Vocabulary vocabulary() {
+        return vocabulary;
+    }
+
+    /** The word-start mark is an invention of GGUF, so in a text it must not match the pieces that carry it. */
+    private boolean isUnknown(String word) {
+        return maxWordLength > 0
+                && (word.codePointCount(0, word.length()) > maxWordLength || word.indexOf(WORD_START) >= 0);
     }
 
     private void spell(String word, Ids ids) {
@@ -76,31 +97,55 @@ final class WordPieceTokenizer implements Tokenizer {
         }
     }
 
-    private List<String> words(String text) {
-        List<String> words = new ArrayList<>();
+    private IntStream normalise(String text) {
+        return text.codePoints()
+                .map(c -> stripAccents ? base(c) : c)
+                .filter(c -> isWhiteSpace(c) || !(isDropped(c) || (stripAccents && isMark(Character.getType(c)))))
+                .map(c -> lowerCase ? Character.toLowerCase(c) : c);
+    }
+
+    /** Each character is taken alone: the library knows no final sigma, and the JDK sorts a run of marks in quadratic time. */
+    private IntStream normaliseAsPublished(String text) {
+        return text.codePoints()
+                .filter(c -> c == '\t' || c == '\n' || c == '\r' || !isDropped(c))
+                .mapMulti((c, out) -> {
+                    if (c < 0x80) {
+                        out.accept(lowerCase ? Character.toLowerCase(c) : c);
+                        return;
+                    }
+                    String parts = stripAccents
+                            ? Normalizer.normalize(Character.toString(c), Normalizer.Form.NFD)
+                            : Character.toString(c);
+                    (lowerCase ? parts.toLowerCase(Locale.ROOT) : parts)
+                            .codePoints()
+                            .filter(part -> !stripAccents || Character.getType(part) != Character.NON_SPACING_MARK)
+                            .forEach(out);
+                });
+    }
+
+    private static void forEachWord(IntStream characters, Consumer<String> words) {
         StringBuilder word = new StringBuilder();
-        text.codePoints().forEach(original -> {
-            int c = stripAccents ? base(original) : original;
+        characters.forEach(c -> {
             int type = Character.getType(c);
             if (isWhiteSpace(c)) {
                 finish(word, words);
-            } else if (c != 0 && c != 0xfffd && !isControl(type) && !(stripAccents && isMark(type))) {
-                int kept = lowerCase ? Character.toLowerCase(c) : c;
-                if (isPunctuation(type) || c < 0x7f && isSymbol(type) || isChinese(c)) {
-                    finish(word, words);
-                    words.add(Character.toString(kept));
-                } else {
-                    word.appendCodePoint(kept);
-                }
+            } else if (isPunctuation(type) || c < 0x7f && isSymbol(type) || isChinese(c)) {
+                finish(word, words);
+                words.accept(Character.toString(c));
+            } else {
+                word.appendCodePoint(c);
             }
         });
         finish(word, words);
-        return words;
     }
 
-    private static void finish(StringBuilder word, List<String> words) {
+    private static boolean isDropped(int c) {
+        return c == 0xfffd || isControl(Character.getType(c));
+    }
+
+    private static void finish(StringBuilder word, Consumer<String> words) {
         if (!word.isEmpty()) {
-            words.add(word.toString());
+            words.accept(word.toString());
             word.setLength(0);
         }
     }

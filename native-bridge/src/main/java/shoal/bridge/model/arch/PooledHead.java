@@ -1,0 +1,72 @@
+package shoal.bridge.model.arch;
+
+import java.util.HashSet;
+import java.util.Set;
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.Slot;
+import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.model.Pooling;
+import shoal.bridge.model.Weights;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorInfo;
+
+/** Ends the program of an embedding model or a reranker: pooling, then dense layers and a classifier where the file has them. */
+final class PooledHead {
+    private final StageProgram.Builder program;
+    private final Weights weights;
+    private final Pooling pooling;
+    private final Set<String> used = new HashSet<>();
+
+    PooledHead(StageProgram.Builder program, Weights weights, Pooling pooling) {
+        this.program = program;
+        this.weights = weights;
+        this.pooling = pooling;
+    }
+
+    /** Appends the head to the final states of all tokens, and returns the slot of its result. */
+    Slot append(Slot states) {
+        if (pooling.kind() == Pooling.Kind.MEAN) {
+            program.add(new Op.Pool(states, Integer.MAX_VALUE));
+        } else if (pooling.kind() == Pooling.Kind.CLS || (pooling.ranks() && !pooling.causal())) {
+            program.add(new Op.Pool(states, 1));
+        }
+        Slot result = program.slot("pooled", states.width());
+        program.addHead(new Op.SelectRows(states, result));
+        for (int i = 0; i < pooling.projections().size(); i++) {
+            result = linear(
+                    "dense_" + (Pooling.FIRST_DENSE + i),
+                    result,
+                    pooling.projections().get(i));
+        }
+        if (pooling.ranks()) {
+            if (weights.has("cls.weight")) {
+                result = linear("cls", result, result.width());
+                program.addHead(new Op.SoftCap(result, 1f)); // A cap of 1 is tanh.
+            }
+            result = linear("cls.output", result, pooling.width());
+        }
+        requireAllUsed();
+        return result;
+    }
+
+    private Slot linear(String name, Slot in, int width) {
+        Slot out = program.slot(name, width);
+        used.add(name + ".weight");
+        program.addHead(new Op.MatMul(
+                weights.matrix(name + ".weight", width, in.width()),
+                weights.optionalVector(name + ".bias", width),
+                in,
+                out));
+        return out;
+    }
+
+    /** Skipping such a matrix would give plausible but wrong vectors. */
+    private void requireAllUsed() {
+        for (TensorInfo tensor : weights.header().tensors()) {
+            if (tensor.name().matches("(dense.*|cls\\..+)\\.weight") && !used.contains(tensor.name())) {
+                throw new MalformedException("the metadata does not say how tensor " + tensor.name()
+                        + " is used after pooling; use another release, or convert the model anew");
+            }
+        }
+    }
+}
