@@ -30,11 +30,11 @@ record CheckpointConfig(
         List<Float> ropeFactors,
         SequencedMap<String, MetadataValue> metadata) {
     /** Four times Gemma 3's. The token table is allocated before weights can confirm the size. */
-    private static final int MAX_VOCABULARY = 1 << 20;
+    static final int MAX_VOCABULARY = 1 << 20;
 
     static CheckpointConfig read(CheckpointFolder folder) throws IOException {
         JsonValue root = folder.json(CheckpointFiles.CONFIG);
-        CheckpointFamily family = familyOf(root);
+        CheckpointFamily family = familyOf(root, SentenceModules.pools(folder));
         JsonValue text = root.get("text_config").or(root).withDefaults(family.defaults());
         requireUnquantised(root);
         requireUnquantised(text);
@@ -88,14 +88,16 @@ record CheckpointConfig(
     }
 
     /** The class decides where the file names one: classifiers and custom code share the model_type of their base model. */
-    private static CheckpointFamily familyOf(JsonValue root) {
+    private static CheckpointFamily familyOf(JsonValue root, boolean pools) {
         List<JsonValue> classes = root.get("architectures").elements();
         JsonValue named = classes.isEmpty() ? root.get("model_type") : classes.getFirst();
+        // sentence-transformers saves a decoder without its head, under the name of the base class.
+        String name = pools ? named.text().replaceFirst("Model$", "ForCausalLM") : named.text();
         for (CheckpointFamily family : Architectures.checkpointFamilies()) {
             Collection<String> known = classes.isEmpty()
                     ? family.classes().keySet()
                     : family.classes().values();
-            if (known.stream().anyMatch(named.text()::equalsIgnoreCase)) {
+            if (known.stream().anyMatch(name::equalsIgnoreCase)) {
                 return family;
             }
         }
@@ -104,10 +106,10 @@ record CheckpointConfig(
                         + Architectures.checkpointFamilies().stream()
                                 .map(CheckpointFamily::title)
                                 .collect(Collectors.joining(", "))
-                        + ". Use one of these, or try a GGUF release: Shoal runs more architectures than it converts.");
+                        + ", and BERT encoders. Use one of these, or try a GGUF release: Shoal runs more architectures than it converts.");
     }
 
-    private static void requireUnquantised(JsonValue config) {
+    static void requireUnquantised(JsonValue config) {
         JsonValue settings = config.get("quantization_config")
                 .or(config.get("compression_config"))
                 .or(config.get("quantization"));

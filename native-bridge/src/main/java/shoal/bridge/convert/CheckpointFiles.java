@@ -23,6 +23,10 @@ final class CheckpointFiles {
     static final String SPECIAL_TOKENS = "special_tokens_map.json";
     static final String TEMPLATE_JINJA = "chat_template.jinja";
     static final String TEMPLATE_JSON = "chat_template.json";
+    static final String WORD_PIECES = "vocab.txt";
+    static final String MODULES = "modules.json";
+    static final String POOLING = "1_Pooling/config.json";
+    static final String SENTENCE_CONFIG = "sentence_bert_config.json";
 
     /** The remedy for a model that the converter does not support. */
     static final String USE_GGUF = " Use a GGUF release of this model.";
@@ -50,7 +54,10 @@ final class CheckpointFiles {
         } else if (names.contains(TOKENIZER_MODEL)) {
             wanted.addAll(List.of(TOKENIZER_MODEL, ADDED_TOKENS));
         } else {
-            wanted.addAll(List.of(VOCAB, MERGES, ADDED_TOKENS));
+            wanted.addAll(List.of(VOCAB, MERGES, WORD_PIECES, ADDED_TOKENS));
+        }
+        if (names.contains(MODULES)) {
+            wanted.addAll(List.of(MODULES, POOLING, SENTENCE_CONFIG));
         }
         if (!names.contains(SINGLE)) { // transformers also prefers the single file
             wanted.add(INDEX);

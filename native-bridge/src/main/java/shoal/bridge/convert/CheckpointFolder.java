@@ -32,7 +32,10 @@ final class CheckpointFolder {
             throw new MalformedException("this is a file. Name the folder that holds config.json and the safetensors.");
         }
         try (Stream<Path> files = Files.list(folder)) {
-            return files.map(file -> String.valueOf(file.getFileName())).toList();
+            Stream<String> nested =
+                    Stream.of(CheckpointFiles.POOLING).filter(name -> Files.exists(folder.resolve(name)));
+            return Stream.concat(files.map(file -> String.valueOf(file.getFileName())), nested)
+                    .toList();
         }
     }
 

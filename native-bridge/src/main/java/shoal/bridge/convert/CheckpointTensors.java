@@ -9,12 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.ModelWriter;
-import shoal.bridge.model.ModelConfig;
-import shoal.bridge.model.arch.CheckpointFamily;
-import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.TensorInfo;
@@ -24,14 +22,15 @@ final class CheckpointTensors implements ModelWriter.Source {
     private static final String ROPE_FACTORS = "rope_freqs.weight";
     private static final String SAME_MODEL = " Check that config.json and the weights are of the same model.";
 
-    /** Wrappers add these: the causal LM class, the multimodal class in either order, and torch.compile. */
-    private static final Pattern PREFIX = Pattern.compile("^(?:model\\.|language_model\\.|_orig_mod\\.){1,4}");
+    /** Wrappers add these: the causal LM class, the multimodal class in either order, BERT's task classes, and torch.compile. */
+    private static final Pattern PREFIX = Pattern.compile("^(?:model\\.|language_model\\.|bert\\.|_orig_mod\\.){1,4}");
 
-    private final CheckpointConfig config;
+    private final int headSize;
+    private final List<Float> ropeFactors;
     private final Map<String, Safetensors.Tensor> unclaimed = new TreeMap<>();
     private final Map<String, Mapping> mappings = new TreeMap<>();
 
-    private enum Transform {
+    enum Transform {
         NONE,
         INTERLEAVE_HEAD_HALVES,
         ADD_ONE
@@ -39,27 +38,29 @@ final class CheckpointTensors implements ModelWriter.Source {
 
     private record Mapping(Safetensors.Tensor stored, Transform transform) {}
 
-    CheckpointTensors(CheckpointConfig config, Safetensors files) {
-        this.config = config;
+    /**
+     * @param ignored tells by a name without prefixes whether the tensor is left out
+     * @param ropeFactors the values of rope_freqs.weight; empty if the model has none
+     */
+    CheckpointTensors(Safetensors files, Predicate<String> ignored, int headSize, List<Float> ropeFactors) {
+        this.headSize = headSize;
+        this.ropeFactors = ropeFactors;
         for (Safetensors.Tensor tensor : files.tensors()) {
-            if (!isIgnored(tensor.name())) {
+            if (!ignored.test(bare(tensor.name()))) {
                 register(tensor);
             }
         }
-        ModelConfig model = config.model();
-        claim("token_embd.weight", "embed_tokens.weight", Transform.NONE, model.vocabulary(), model.hidden());
-        for (int layer = 0; layer < model.layers(); layer++) {
-            claimLayer("blk." + layer + ".", "layers." + layer + ".");
-        }
-        claimNorm("output_norm", "norm", model.hidden());
-        if (unclaimed.containsKey("lm_head.weight")
-                || !config.setting("tie_word_embeddings").flag(false)) {
-            claim("output.weight", "lm_head.weight", Transform.NONE, model.vocabulary(), model.hidden());
-        }
+    }
+
+    boolean has(String stored) {
+        return unclaimed.containsKey(stored);
+    }
+
+    void requireAllClaimed(String family) {
         if (!unclaimed.isEmpty()) {
             Safetensors.Tensor extra = unclaimed.values().iterator().next();
             throw new MalformedException(extra.file() + " has the tensor " + JsonValue.shorten(extra.name())
-                    + ", which is unknown in this " + config.family().title() + " model." + SAME_MODEL);
+                    + ", which is unknown in this " + family + " model." + SAME_MODEL);
         }
     }
 
@@ -89,47 +90,14 @@ final class CheckpointTensors implements ModelWriter.Source {
         }
     }
 
-    private void claimLayer(String to, String from) {
-        CheckpointFamily family = config.family();
-        ModelConfig model = config.model();
-        int hidden = model.hidden();
-        int queries = model.heads() * model.headSize();
-        int keys = model.kvHeads() * model.headSize();
-        Transform rotated = family.has(Trait.INTERLEAVED_ROPE) ? Transform.INTERLEAVE_HEAD_HALVES : Transform.NONE;
-        boolean outputBias = !family.has(Trait.QKV_BIAS)
-                && config.text().get("attention_bias").flag(false);
-        boolean qkvBias = outputBias || family.has(Trait.QKV_BIAS);
-        boolean mlpBias = config.text().get("mlp_bias").flag(false);
-        claimLinear(to + "attn_q", from + "self_attn.q_proj", rotated, queries, hidden, qkvBias);
-        claimLinear(to + "attn_k", from + "self_attn.k_proj", rotated, keys, hidden, qkvBias);
-        claimLinear(to + "attn_v", from + "self_attn.v_proj", Transform.NONE, keys, hidden, qkvBias);
-        claimLinear(to + "attn_output", from + "self_attn.o_proj", Transform.NONE, hidden, queries, outputBias);
-        claimLinear(to + "ffn_gate", from + "mlp.gate_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
-        claimLinear(to + "ffn_up", from + "mlp.up_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
-        claimLinear(to + "ffn_down", from + "mlp.down_proj", Transform.NONE, hidden, model.feedForward(), mlpBias);
-        new TreeMap<>(family.layerNorms()).forEach((name, stored) -> claimNorm(to + name, from + stored, hidden));
-        if (family.has(Trait.QK_NORM)) {
-            claimNorm(to + "attn_q_norm", from + "self_attn.q_norm", model.headSize());
-            claimNorm(to + "attn_k_norm", from + "self_attn.k_norm", model.headSize());
-        }
-    }
-
-    private void claimLinear(String to, String from, Transform transform, int rows, int columns, boolean bias) {
+    void claimLinear(String to, String from, Transform transform, int rows, int columns, boolean bias) {
         claim(to + ".weight", from + ".weight", transform, rows, columns);
         if (bias) {
             claim(to + ".bias", from + ".bias", transform, rows);
         }
     }
 
-    private void claimNorm(String to, String from, int size) {
-        claim(
-                to + ".weight",
-                from + ".weight",
-                config.family().has(Trait.ZERO_CENTRED_NORMS) ? Transform.ADD_ONE : Transform.NONE,
-                size);
-    }
-
-    private void claim(String to, String from, Transform transform, long... shape) {
+    void claim(String to, String from, Transform transform, long... shape) {
         Safetensors.Tensor stored = unclaimed.remove(from);
         if (stored == null) {
             throw new MalformedException("the weights lack the tensor " + from + "." + SAME_MODEL);
@@ -147,9 +115,8 @@ final class CheckpointTensors implements ModelWriter.Source {
         var shapes = new ArrayList<TensorInfo>();
         mappings.forEach((name, mapping) ->
                 shapes.add(new TensorInfo(name, mapping.stored.shape().reversed(), GgmlType.F32, 0)));
-        if (!config.ropeFactors().isEmpty()) {
-            shapes.add(new TensorInfo(
-                    ROPE_FACTORS, List.of((long) config.ropeFactors().size()), GgmlType.F32, 0));
+        if (!ropeFactors.isEmpty()) {
+            shapes.add(new TensorInfo(ROPE_FACTORS, List.of((long) ropeFactors.size()), GgmlType.F32, 0));
         }
         return shapes;
     }
@@ -173,7 +140,7 @@ final class CheckpointTensors implements ModelWriter.Source {
     public void read(String tensor, long first, int count, float[] into) throws IOException {
         if (tensor.equals(ROPE_FACTORS)) {
             for (int i = 0; i < count; i++) {
-                into[i] = config.ropeFactors().get((int) first + i);
+                into[i] = ropeFactors.get((int) first + i);
             }
             return;
         }
@@ -194,7 +161,6 @@ final class CheckpointTensors implements ModelWriter.Source {
 
     /** Rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2. A bias has rows of one value. */
     private void readInterleaved(Safetensors.Tensor stored, long first, int count, float[] into) throws IOException {
-        int headSize = config.model().headSize();
         long columns = stored.shape().size() == 1 ? 1 : stored.shape().getLast();
         int done = 0;
         while (done < count) {

@@ -38,12 +38,17 @@ final class JsonValue {
     }
 
     static JsonValue parse(String file, byte[] bytes) {
+        JsonValue root = parseAny(file, bytes);
+        if (!root.node.isObject()) {
+            throw new MalformedException(file + " holds no JSON object" + GgufReader.DAMAGED);
+        }
+        return root;
+    }
+
+    /** As {@link #parse}, for a file that need not hold an object. */
+    static JsonValue parseAny(String file, byte[] bytes) {
         try {
-            JsonNode root = MAPPER.readTree(bytes);
-            if (!root.isObject()) {
-                throw new MalformedException(file + " holds no JSON object" + GgufReader.DAMAGED);
-            }
-            return new JsonValue(null, file, root);
+            return new JsonValue(null, file, MAPPER.readTree(bytes));
         } catch (JacksonException malformed) {
             var at = malformed.getLocation();
             throw new MalformedException(

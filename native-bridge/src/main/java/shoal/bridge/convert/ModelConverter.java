@@ -3,7 +3,6 @@ package shoal.bridge.convert;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
@@ -43,6 +42,11 @@ public final class ModelConverter {
         return ModelQuantizer.TYPES;
     }
 
+    /** Whether the converter may read a file, by its path in the model's folder. */
+    public static boolean mayRead(String path) {
+        return !path.contains("/") || path.equals(CheckpointFiles.POOLING);
+    }
+
     /** Selects the small files that the converter reads, from the names of all files of a folder or repository. */
     public static List<String> descriptionFiles(Collection<String> names) {
         return CheckpointFiles.description(names);
@@ -51,7 +55,7 @@ public final class ModelConverter {
     /** Checks the {@link #descriptionFiles} in the folder, and returns the names of the safetensors files that are needed. */
     public static List<String> weightFiles(Path folder, Collection<String> names) throws IOException {
         var files = new CheckpointFolder(folder, descriptionFiles(names));
-        TokenizerMetadata.read(files, CheckpointConfig.read(files));
+        Checkpoint.read(files).metadata();
         return CheckpointFiles.weights(files, names);
     }
 
@@ -88,7 +92,7 @@ public final class ModelConverter {
         List<String> names = CheckpointFolder.list(folder);
         List<String> description = descriptionFiles(names);
         var files = new CheckpointFolder(folder, description);
-        CheckpointConfig config = CheckpointConfig.read(files);
+        Checkpoint checkpoint = Checkpoint.read(files);
         List<String> weights = CheckpointFiles.weights(files, names);
         files.requireNotAmong(out, description);
         files.requireNotAmong(out, weights);
@@ -96,11 +100,9 @@ public final class ModelConverter {
             for (String name : weights) {
                 stored.open(files.file(name));
             }
-            var tensors = new CheckpointTensors(config, stored);
-            var metadata = new LinkedHashMap<>(config.metadata());
-            metadata.putAll(TokenizerMetadata.read(files, config));
+            CheckpointTensors tensors = checkpoint.tensors(stored);
             var writer = new ModelWriter(
-                    GgufWriter.write(metadata, tensors.shapes()).gguf(),
+                    GgufWriter.write(checkpoint.metadata(), tensors.shapes()).gguf(),
                     type == null ? tensors.precision() : type,
                     false);
             long total = writer.sizeBytes();

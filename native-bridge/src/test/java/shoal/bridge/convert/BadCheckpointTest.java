@@ -56,7 +56,7 @@ class BadCheckpointTest {
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             config    | 'architectures': ['GPT2LMHeadModel']                | Llama, Mistral, Qwen 2, Qwen 3, Gemma 3
             config    | 'architectures': ['Gemma3TextModel']                | Gemma3TextModel
-            config    | 'architectures': null, 'model_type': 'bert'         | bert
+            config    | 'architectures': null, 'model_type': 'bart'         | bart
             config    | 'quantization_config': {'quant_method': 'awq'}      | quantised with AWQ
             config    | 'quantization_config': {'quant_method': 'gptq'}     | quantised with GPTQ
             config    | 'quantization': {'bits': 4}                         | quantised with MLX

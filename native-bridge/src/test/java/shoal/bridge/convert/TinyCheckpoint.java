@@ -37,9 +37,13 @@ final class TinyCheckpoint {
     final ObjectNode shapes;
 
     TinyCheckpoint(Path parent, String name) throws IOException {
+        this(parent, REFERENCES.get(name));
+    }
+
+    TinyCheckpoint(Path parent, JsonNode description) throws IOException {
         folder = Files.createTempDirectory(parent, "checkpoint");
         out = Files.createTempDirectory(parent, "out").resolve("model.gguf");
-        reference = REFERENCES.get(name).deepCopy();
+        reference = description.deepCopy();
         shapes = (ObjectNode) reference.get("shapes");
         write("config.json", reference.get("config").toString());
         Files.write(folder.resolve("tokenizer.model"), resource("tokenizer.model"));

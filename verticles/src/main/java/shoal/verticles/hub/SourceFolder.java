@@ -43,9 +43,9 @@ record SourceFolder(ModelSource source, String prefix) {
                 .toList();
     }
 
-    /** The files directly in it. */
+    /** The files directly in it, and those of subfolders that the converter reads. */
     List<String> names() {
-        return paths().stream().filter(path -> !path.contains("/")).toList();
+        return paths().stream().filter(ModelConverter::mayRead).toList();
     }
 
     /** Whether it holds a whole model in safetensors, which a LoRA adapter is not. */

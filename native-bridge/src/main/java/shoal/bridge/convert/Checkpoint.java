@@ -1,0 +1,20 @@
+package shoal.bridge.convert;
+
+import java.io.IOException;
+import java.util.SequencedMap;
+import shoal.codec.gguf.MetadataValue;
+
+/** A checkpoint whose small files have been read: what its GGUF file will hold. */
+sealed interface Checkpoint permits DecoderCheckpoint, BertCheckpoint {
+    static Checkpoint read(CheckpointFolder folder) throws IOException {
+        SentenceModules.requireComplete(folder);
+        JsonValue config = folder.json(CheckpointFiles.CONFIG);
+        return BertCheckpoint.describes(config)
+                ? new BertCheckpoint(folder, config)
+                : new DecoderCheckpoint(folder, CheckpointConfig.read(folder));
+    }
+
+    SequencedMap<String, MetadataValue> metadata() throws IOException;
+
+    CheckpointTensors tensors(Safetensors stored);
+}
