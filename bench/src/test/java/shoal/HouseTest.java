@@ -90,7 +90,12 @@ class HouseTest {
         may("bridge.model.arch", "bridge.model", "bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.model.text", "bridge.model.text.jinja", "codec.base", "codec.gguf");
         may("bridge.model.text.jinja");
-        may("bridge.model.text.reply", "bridge.model.text", "bridge.model.text.grammar", "bridge.model.text.jinja", "codec.base");
+        may(
+                "bridge.model.text.reply",
+                "bridge.model.text",
+                "bridge.model.text.grammar",
+                "bridge.model.text.jinja",
+                "codec.base");
         may("bridge.model.text.grammar", "bridge.model.text", "codec.base");
         may("bridge.model.sampling", "bridge.kernel", "bridge.model.text", "bridge.model.text.grammar", "codec.wire");
         may(
@@ -220,6 +225,9 @@ class HouseTest {
             may(routes, "verticles.bus", "codec.base");
             may("verticles.api", routes);
         }
+        may("verticles.api.embeddings", "verticles.api.http", "verticles.api.routing", "verticles.bus");
+        may("verticles.api.embeddings", "bridge.model", "codec.wire");
+        may("verticles.api", "verticles.api.embeddings");
 
         // What puts processes together.
         may("verticles.launcher", VERTICLES.toArray(String[]::new));

@@ -246,6 +246,9 @@ public final class EnvelopeCodec {
                     ArrayNode activations = capabilities.putArray("activations");
                     has.activations().stream().sorted().forEach(type -> activations.add(type.name()));
                 }
+                if (has.embeds()) {
+                    capabilities.put("embeds", true);
+                }
             }
             case Result.RoundTrips trips -> {
                 ArrayNode peers = json.putArray("peers");
@@ -657,7 +660,8 @@ public final class EnvelopeCodec {
                                         speed.longValue("bytes_per_second"),
                                         speed.longValue("may_reach")))
                         : List.of(),
-                has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE);
+                has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE,
+                has.flagOr("embeds", false));
     }
 
     /** Skips names that only a later version knows. */

@@ -50,6 +50,7 @@ public sealed interface Result {
      * @param devices that layers could run on beside the CPU
      * @param speeds how fast it was measured to be, for each type of weights that it has run
      * @param activations the encodings that it can send and receive
+     * @param embeds whether it computes embedding models and rerankers
      */
     record Capabilities(
             @Nullable Integer shardId,
@@ -66,7 +67,8 @@ public sealed interface Result {
             Contact contact,
             List<ComputeDevice> devices,
             List<Speed> speeds,
-            Set<ActivationType> activations)
+            Set<ActivationType> activations,
+            boolean embeds)
             implements Result {
         public Capabilities {
             activations = Set.copyOf(activations);
@@ -74,6 +76,42 @@ public sealed interface Result {
             devices = List.copyOf(devices);
             loaded = List.copyOf(loaded);
             onDisk = List.copyOf(onDisk);
+        }
+
+        /** Describes a node that only generates text. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds,
+                Set<ActivationType> activations) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    activations,
+                    false);
         }
 
         /** Describes a node that knows only the baseline encodings of activations. */
@@ -127,7 +165,8 @@ public sealed interface Result {
                     contact,
                     devices,
                     others,
-                    activations);
+                    activations,
+                    embeds);
         }
     }
 

@@ -638,6 +638,42 @@ public sealed interface Frame {
         }
     }
 
+    /** Texts on their way through an embedding model. @param input little-endian: 32-bit token ids for stage 0, else an F32 row for each token */
+    record Embed(TextBatchHead head, ByteBuffer input) implements Frame {
+        public Embed {
+            requireRange("input", input.remaining(), 1, Activation.MAX_VALUES_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EMBED;
+        }
+    }
+
+    /** The last stage's answer to {@link Embed}. @param vectors one for each text, little-endian F32 */
+    record Embedded(long pipeline, Epoch epoch, int batch, ByteBuffer vectors) implements Frame {
+        public Embedded {
+            requireRange("vectors", vectors.remaining(), 1, Activation.MAX_VALUES_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EMBEDDED;
+        }
+    }
+
+    /** A stage could not compute an {@link Embed}. */
+    record EmbedFailed(long pipeline, Epoch epoch, int batch, ErrorCode code, String message) implements Frame {
+        public EmbedFailed {
+            requireText("message", message, MAX_TEXT_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EMBED_FAILED;
+        }
+    }
+
     // ------------------------------------------------------------------------------------------------ WATCH
 
     /**

@@ -40,7 +40,8 @@ public final class FrameDecoder {
     }
 
     /**
-     * The same, with memory of the caller's choice for the bulk of {@link Frame.PieceData}, {@link Frame.Activation} and {@link Frame.KeyValues}.
+     * The same, with memory of the caller's choice for the bulk of {@link Frame.PieceData}, {@link Frame.Activation}, {@link Frame.Embed}
+     * and {@link Frame.KeyValues}.
      *
      * @param bulk gives a buffer with so many bytes remaining, which is the frame's from then on
      */
@@ -109,7 +110,10 @@ public final class FrameDecoder {
             throw new MalformedException("frame " + parsed + " is not allowed on a stream of kind " + kind);
         }
         long size = cursor.readVarint(parsed + " size", 0, parsed.maxPayloadBytes());
-        payload = parsed == FrameType.PIECE_DATA || parsed == FrameType.ACTIVATION || parsed == FrameType.KEY_VALUES
+        payload = parsed == FrameType.PIECE_DATA
+                        || parsed == FrameType.ACTIVATION
+                        || parsed == FrameType.KEY_VALUES
+                        || parsed == FrameType.EMBED
                 ? bulk.apply((int) size)
                 : ByteBuffer.allocate((int) size);
         headSize = 0;
@@ -233,6 +237,30 @@ public final class FrameDecoder {
                         c.readLong("session"),
                         c.readInt("first position"),
                         readTokens(c, "tokens", BatchHead.MAX_TOKENS));
+            case EMBED ->
+                new Frame.Embed(
+                        new TextBatchHead(
+                                c.readLong("pipeline"),
+                                readEpoch(c),
+                                c.readInt("batch"),
+                                c.readUnsignedShort("stage"),
+                                readTokens(c, "lengths", TextBatchHead.MAX_TEXTS),
+                                c.readInt("position"),
+                                readFlag(c, "more")),
+                        c.readSlice("input", c.remaining()));
+            case EMBEDDED ->
+                new Frame.Embedded(
+                        c.readLong("pipeline"),
+                        readEpoch(c),
+                        c.readInt("batch"),
+                        c.readSlice("vectors", c.remaining()));
+            case EMBED_FAILED ->
+                new Frame.EmbedFailed(
+                        c.readLong("pipeline"),
+                        readEpoch(c),
+                        c.readInt("batch"),
+                        ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)),
+                        c.readText("message", Frame.MAX_TEXT_BYTES));
             case REPLAY -> new Frame.Replay(readHead(c));
             case RELEASE ->
                 new Frame.Release(

@@ -40,6 +40,8 @@ public final class FrameEncoder {
         return switch (frame) {
             case Frame.PieceData data -> data.data();
             case Frame.Activation activation -> activation.values();
+            case Frame.Embed texts -> texts.input();
+            case Frame.Embedded result -> result.vectors();
             case Frame.KeyValues copied -> copied.pages();
             case Frame.Metadata metadata -> metadata.pieceLayer();
             case Frame.DoorAsk ask -> ask.body();
@@ -156,6 +158,18 @@ public final class FrameEncoder {
                         .putInt(f.firstPosition())
                         .putInt(f.positions())
                         .putText(f.order());
+            case Frame.Embed(TextBatchHead head, ByteBuffer _) -> {
+                w.putLong(head.pipeline()).putInt(head.epoch().number()).putInt(head.number());
+                w.putShort(head.stage()).putVarint(head.lengths().size());
+                head.lengths().forEach(w::putVarint);
+                w.putInt(head.position()).putByte(head.more() ? 1 : 0);
+            }
+            case Frame.Embedded f ->
+                w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
+            case Frame.EmbedFailed f -> {
+                w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
+                w.putVarint(f.code().number()).putText(f.message());
+            }
             case Frame.CopyTo f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 Contact to = f.to();

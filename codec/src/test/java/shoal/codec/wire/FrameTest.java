@@ -128,6 +128,10 @@ class FrameTest {
                 new Frame.KeyValues(5, HASH, new LayerRange(3, 7), -5, 32, 16, "lanes-16", buffer(1000)),
                 new Frame.CopyTo(5, new Epoch(3), 1, CONTACT),
                 new Frame.CopyTo(5, new Epoch(3), 1, null),
+                new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
+                new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 1, List.of(2), 512, true), buffer(256)),
+                new Frame.Embedded(5, new Epoch(3), 9, buffer(128)),
+                new Frame.EmbedFailed(5, new Epoch(3), 9, ErrorCode.CONTEXT, "too long"),
                 new Frame.Release(5, 9, List.of(1L, -1L)),
                 new Frame.StageFailed(
                         5, Epoch.FIRST, 9, List.of(7L), ErrorCode.CONTEXT, "513 tokens, the context has 512"),

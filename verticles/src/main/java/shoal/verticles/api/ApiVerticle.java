@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
+import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.Access;
 import shoal.verticles.api.http.ApiException;
@@ -102,6 +103,7 @@ public final class ApiVerticle extends VerticleBase {
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
+        new EmbeddingRoutes(bus, models, bodies, metrics).mount(router);
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
         router.route().handler(unknown(router));

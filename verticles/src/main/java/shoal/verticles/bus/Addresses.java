@@ -97,6 +97,9 @@ public final class Addresses {
     /** {@link Local.CancelGeneration}, told to the coordinator. */
     public static final String CANCEL_GENERATION = "local.cancel-generation";
 
+    /** {@link Local.Embed} to the coordinator; answered with {@link Local.Embedded}, {@link Local.PromptTooLong} or {@link Local.GenerationNews.Broken}. */
+    public static final String EMBED = "local.embed";
+
     /** {@link Local.Waiting}, told by the coordinator. */
     public static final String WAITING = "local.waiting";
 

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
@@ -335,6 +336,28 @@ public sealed interface Local {
 
     /** Nobody listens any more. */
     record CancelGeneration(String id) implements Local {}
+
+    /**
+     * Asks for the vectors of texts or token ids.
+     *
+     * @param id by which {@link CancelGeneration} withdraws it
+     * @param query that a reranker pairs with each input; null for an embedding model
+     * @param truncate whether an input that is too long is cut; null to do as the model's publisher does
+     * @param dimensions how many values of a vector will be used, so that too many are refused before any work; 0 for all
+     */
+    record Embed(
+            String id,
+            @Nullable String query,
+            List<Prompt> inputs,
+            @Nullable Boolean truncate,
+            int dimensions) implements Local {
+        public Embed(@Nullable String query, List<Prompt> inputs, @Nullable Boolean truncate, int dimensions) {
+            this(UUID.randomUUID().toString(), query, inputs, truncate, dimensions);
+        }
+    }
+
+    /** @param vectors as pooled, one for each input; a reranker's are its logits */
+    record Embedded(List<float[]> vectors, int tokens) implements Local {}
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {

@@ -70,7 +70,7 @@ final class LocalModel implements AutoCloseable {
         ModelFile file = ModelFile.open(model);
         Kernels kernels = null;
         try {
-            Architectures.of(file.header()); // what is not supported at all says so first
+            Architectures.requireGenerator(file.header()); // what is not supported at all says so first
             requireWhole(file.header());
             Tokenizer tokenizer = Tokenizers.of(file.header());
             check.accept(file.header(), tokenizer);

@@ -174,6 +174,7 @@ public final class CommandVerticle extends VerticleBase {
                 endpoint.contact(),
                 machine.devices(),
                 machine.speeds().get(),
-                Set.of(ActivationType.values()));
+                Set.of(ActivationType.values()),
+                true);
     }
 }

@@ -60,6 +60,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
         requests = new Requests(vertx, endpoint, bus, profile, upkeep.generations(), this::serving, journal, desk);
         requests.start();
+        new EmbeddingRequests(vertx, profile, upkeep.generations(), this::serving).start(bus);
         bus.answerLocally(
                 Addresses.SWARM_STATE,
                 Local.AskSwarm.class,

@@ -18,6 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
+import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
@@ -327,6 +328,12 @@ final class Generations implements Served.Wires {
         }
     }
 
+    /** Null unless the model embeds and is served here. */
+    @Nullable Embeddings embeddings(Model model) {
+        Served served = models.get(model.name());
+        return served == null ? null : served.embeddings();
+    }
+
     /** Nobody wants the rest. */
     void cancel(long id) {
         for (Served served : all()) {
@@ -396,26 +403,34 @@ final class Generations implements Served.Wires {
         return opened;
     }
 
-    /** Frames from stages: tokens and failures. */
+    /** Frames from stages: tokens, vectors and failures. */
     private void hear(FrameStream stream) {
         stream.onFrame(frame -> {
             switch (frame) {
-                case Frame.TokensSampled result -> {
-                    Served served = numbered(result.pipeline());
-                    if (served != null && served.pipeline().runsOn(stream.peer().id())) {
-                        served.hear(result);
-                    }
-                }
-                case Frame.StageFailed failure -> {
-                    Served served = numbered(failure.pipeline());
-                    if (served != null && served.pipeline().runsOn(stream.peer().id())) {
-                        served.hear(failure);
-                    }
-                }
+                case Frame.TokensSampled result -> deliver(stream, result.pipeline(), served -> served.hear(result));
+                case Frame.StageFailed failure -> deliver(stream, failure.pipeline(), served -> served.hear(failure));
+                case Frame.Embedded result ->
+                    deliver(
+                            stream,
+                            result.pipeline(),
+                            served -> served.tellEmbeddings(new EmbeddingQueue.Input.Done(result)));
+                case Frame.EmbedFailed failure ->
+                    deliver(
+                            stream,
+                            failure.pipeline(),
+                            served -> served.tellEmbeddings(new EmbeddingQueue.Input.Failed(failure)));
                 default ->
                     stream.refuse(ErrorCode.UNSUPPORTED, "a coordinator takes sampled tokens, not " + frame.type());
             }
         });
+    }
+
+    /** Only a pipeline's own nodes are heard. */
+    private void deliver(FrameStream from, long pipeline, Consumer<Served> delivery) {
+        Served served = numbered(pipeline);
+        if (served != null && served.pipeline().runsOn(from.peer().id())) {
+            delivery.accept(served);
+        }
     }
 
     private @Nullable Served numbered(long pipeline) {

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,6 +47,7 @@ final class Members {
     private final Consumer<NodeId> joined;
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
     private final Set<NodeId> asking = new HashSet<>();
+    private boolean needsEmbeddings;
 
     /** @param joined told of each node that is new, or there again */
     Members(Vertx vertx, CommandBus bus, Commands commands, Profile profile, Watch watch, Consumer<NodeId> joined) {
@@ -82,7 +84,7 @@ final class Members {
             if (here >= needed) {
                 return Future.succeededFuture();
             }
-            waiting.accept(needed + " nodes to join, " + here + " are here");
+            waiting.accept(needed + " nodes to join, " + here + " are here" + outdated());
             return vertx.timer(POLL_MILLIS, TimeUnit.MILLISECONDS).compose(_ -> await(needed, waiting));
         });
     }
@@ -123,7 +125,7 @@ final class Members {
                         known.put(id, answer.result());
                         watch.over(answer.result().contact());
                         bus.tell(Addresses.STEP, new Local.Step(3, "node " + id.toShortHex() + " " + how));
-                        LOG.info("{}: {}", how, answer.result().contact());
+                        LOG.info("{}: {}{}", how, answer.result().contact(), isAble(answer.result()) ? "" : outdated());
                         joined.accept(id);
                     }
                     done.complete();
@@ -164,7 +166,26 @@ final class Members {
     }
 
     boolean isWorking(NodeId id) {
-        return known.containsKey(id) && !watch.isLost(id) && watch.availability(id) == Availability.WORKING;
+        Result.Capabilities node = known.get(id);
+        return node != null && isAble(node) && !watch.isLost(id) && watch.availability(id) == Availability.WORKING;
+    }
+
+    /** From now on, only nodes that can compute this model take work. */
+    void requireFor(Model model) {
+        needsEmbeddings = model.embedder() != null;
+    }
+
+    private boolean isAble(Result.Capabilities node) {
+        return node.embeds() || !needsEmbeddings;
+    }
+
+    /** Names the nodes that are left out for their version, as the end of a sentence; empty if there are none. */
+    private String outdated() {
+        String nodes = known.values().stream()
+                .filter(node -> !isAble(node))
+                .map(node -> node.node().toShortHex())
+                .collect(Collectors.joining(", "));
+        return nodes.isEmpty() ? "" : "; Shoal on node " + nodes + " is too old for embedding models, update it there";
     }
 
     /** Those who want to leave or to rest. */

@@ -36,6 +36,7 @@ import shoal.verticles.bus.Local;
  * What a model's vocabulary file tells, or the header of one that is not split.
  *
  * @param chat null if the model has no chat template that can be read
+ * @param embedder null if the model generates text
  * @param kind of its weights, as {@link LayerWeights#kind}
  * @param metadataBytes what each shard has beside its tensors
  * @param whole where the shards are cut from; null if they are files
@@ -45,6 +46,7 @@ record Model(
         ModelConfig config,
         Tokenizer tokenizer,
         @Nullable ChatFormat chat,
+        @Nullable Embedder embedder,
         SamplingValues recommended,
         String kind,
         long metadataBytes,
@@ -68,6 +70,7 @@ record Model(
                     Architectures.config(vocabulary.header()),
                     tokenizer,
                     chat(vocabulary.header(), tokenizer),
+                    Embedder.of(vocabulary.header(), tokenizer),
                     RecommendedSampling.of(vocabulary.header()),
                     LayerWeights.kind(vocabulary.header()),
                     vocabulary.sizeBytes(),
@@ -97,6 +100,7 @@ record Model(
                     config,
                     tokenizer,
                     chat(header, tokenizer),
+                    Embedder.of(header, tokenizer),
                     RecommendedSampling.of(header),
                     LayerWeights.kind(header),
                     0,
@@ -121,7 +125,8 @@ record Model(
             throw new IllegalStateException("shards of " + name() + " are files, which can't be cut anew");
         }
         SplitPlan plan = SplitPlanner.plan(file.header(), file.piecesRoot(), file.name(), file.size(), ranges);
-        return new Model(file.manifest(plan), config, tokenizer, chat, recommended, kind, metadataBytes, file);
+        return new Model(
+                file.manifest(plan), config, tokenizer, chat, embedder, recommended, kind, metadataBytes, file);
     }
 
     /** Of the file that has the shard, in bytes. */
@@ -159,7 +164,8 @@ record Model(
 
     /** The longest sequence. @param own a lower bound of this machine's, or 0 */
     int contextLength(int own) {
-        return own == 0 ? config.contextLength() : Math.min(own, config.contextLength());
+        int most = embedder == null ? config.contextLength() : embedder.limit(config);
+        return own == 0 ? most : Math.min(own, most);
     }
 
     /** @throws CommandException if there is a grammar that cannot be read, or a logit bias for no token */
@@ -189,6 +195,9 @@ record Model(
     }
 
     private List<String> capabilities() {
+        if (embedder != null) {
+            return List.of(embedder.capability());
+        }
         if (chat == null) {
             return List.of("completion");
         }
@@ -235,6 +244,9 @@ record Model(
 
     /** A prompt's token ids. @throws CommandException also if there are none, or the sampling does not fit the model */
     List<Integer> runnable(Local.Prompt prompt, Sampling sampling) {
+        if (embedder != null) {
+            throw new CommandException(name() + ": " + embedder.pooling().cannotGenerate());
+        }
         check(sampling);
         List<Integer> tokens = encode(prompt, true, true);
         if (tokens.isEmpty()) {

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.PromptLookup;
+import shoal.bridge.model.Pooling;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
@@ -22,6 +23,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.CopiedPages;
+import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.HopTimes;
 import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Scheduler;
@@ -47,6 +49,7 @@ final class Served {
     private final MachineDriver<Input, Effect> driver;
     private final Map<Long, Running> running = new HashMap<>();
     private final Troubled troubled;
+    private final @Nullable Embeddings embeddings;
     private Map<NodeId, FrameStream> ways = Map.of();
     private List<String> orders = List.of();
     private List<@Nullable Contact> spares = List.of();
@@ -119,6 +122,31 @@ final class Served {
         this.troubled = troubled;
         scheduler = new Scheduler(number, settings, Served::guess);
         driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut);
+        Embedder embedder = model.embedder();
+        embeddings = embedder == null
+                ? null
+                : new Embeddings(vertx, queue(embedder.pooling(), settings), frame -> send(0, frame));
+    }
+
+    private EmbeddingQueue queue(Pooling pooling, Scheduler.Settings bounds) {
+        return new EmbeddingQueue(
+                number,
+                new EmbeddingQueue.Settings(
+                        pooling.width(),
+                        pooling.readsInParts(),
+                        bounds.maxActive() + bounds.maxQueued(),
+                        bounds.stall()));
+    }
+
+    /** Null for a model that generates text. */
+    @Nullable Embeddings embeddings() {
+        return embeddings;
+    }
+
+    void tellEmbeddings(EmbeddingQueue.Input input) {
+        if (embeddings != null) {
+            embeddings.feed(input);
+        }
     }
 
     private static int[] guess(int[] tokens, int most) {
@@ -164,7 +192,7 @@ final class Served {
     }
 
     int generations() {
-        return running.size();
+        return running.size() + (embeddings == null ? 0 : embeddings.running());
     }
 
     boolean has(long session) {
@@ -203,6 +231,7 @@ final class Served {
 
     private void fail(String message) {
         stands = false;
+        tellEmbeddings(new EmbeddingQueue.Input.Lost(message));
         Promise<Void> awaited = proof;
         proof = null;
         if (awaited != null) {
@@ -379,6 +408,9 @@ final class Served {
         }
         closed = true;
         driver.stop();
+        if (embeddings != null) {
+            embeddings.close(code, message);
+        }
         for (int stage = 0; stage < pipeline.hops().size(); stage++) {
             closeStage(pipeline, stage);
         }
@@ -421,8 +453,10 @@ final class Served {
                     generation.listener.failed(code, message);
                 }
             }
-            case Effect.Proven _ -> {
+            case Effect.Proven proven -> {
                 stands = true;
+                tellEmbeddings(new EmbeddingQueue.Input.Ready(
+                        proven.epoch(), pipeline.hops().size()));
                 older.forEach(before -> leave(before, pipeline));
                 older.clear();
                 moved();

@@ -391,6 +391,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         waitingFor = "the model's vocabulary file";
         return finder.find().map(known -> {
             waitingFor = needed + " node(s) to join";
+            members.requireFor(known);
             return holdings.begin(known);
         });
     }

@@ -40,7 +40,7 @@ final class WarmUp {
         long bytes = model.manifest().shards().stream()
                 .mapToLong(ModelManifest.Shard::size)
                 .sum();
-        var budget = new WarmUpBudget(bytes, due ? most : Duration.ZERO, System.nanoTime());
+        var budget = new WarmUpBudget(bytes, due && model.embedder() == null ? most : Duration.ZERO, System.nanoTime());
         due = false;
         Future<Void> answers = Future.succeededFuture();
         if (!budget.isSpent(System.nanoTime())) {

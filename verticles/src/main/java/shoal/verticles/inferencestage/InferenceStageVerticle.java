@@ -5,6 +5,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TextBatchHead;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -423,6 +425,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                     member.stage().learn(tokens);
                     return null;
                 });
+            case Frame.Embed texts -> embed(texts, done);
             case Frame.Release release -> release(release);
             case Frame.CopyTo copies -> {
                 Member member = member(copies.pipeline(), copies.epoch(), copies.stage());
@@ -502,6 +505,33 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
     }
 
+    private void embed(Frame.Embed texts, Runnable done) {
+        TextBatchHead head = texts.head();
+        Member member = member(head.pipeline(), head.epoch(), head.stage());
+        if (member == null) {
+            done.run();
+            return;
+        }
+        slices.workBegins();
+        compute.run(() -> member.stage().embedding().run(texts)).onComplete(result -> {
+            slices.workEnds();
+            done.run();
+            Throwable failure = result.cause();
+            if (result.succeeded()) {
+                handOn(member, result.result());
+            } else if (failure instanceof StageLostException) {
+                tellFailure(member, 0, List.of(), failure);
+            } else {
+                LOG.warn(
+                        "stage {} of layers {}: {}", head.stage(), member.task().layers(), failure.toString());
+                handOn(
+                        member,
+                        new Frame.EmbedFailed(
+                                head.pipeline(), head.epoch(), head.number(), codeOf(failure), bounded(failure)));
+            }
+        });
+    }
+
     private void learn(long pipeline, Epoch epoch, int stage, long session, Task task) {
         Member member = member(pipeline, epoch, stage);
         if (member != null) {
@@ -544,19 +574,21 @@ public final class InferenceStageVerticle extends VerticleBase {
     private void handOn(Member member, @Nullable Frame result) {
         switch (result) {
             case null -> {}
-            case Frame.Activation activation -> {
-                WireRows rows = member.stage().rows();
-                Runnable sent = () -> rows.giveBack(activation.values());
-                FrameStream next = member.next();
-                if (next == null) {
-                    take(activation, sent);
-                } else {
-                    next.send(activation).onComplete(_ -> sent.run()).onFailure(failure -> lostNext(member, failure));
-                }
-            }
+            case Frame.Activation activation -> passRows(member, activation, activation.values());
+            case Frame.Embed texts -> passRows(member, texts, texts.input());
             case Frame.OpenSequence open -> pass(member, open);
             case Frame.SequenceTokens tokens -> pass(member, tokens);
             default -> member.coordinator().send(result);
+        }
+    }
+
+    private void passRows(Member member, Frame frame, ByteBuffer values) {
+        Runnable sent = () -> member.stage().rows().giveBack(values);
+        FrameStream next = member.next();
+        if (next == null) {
+            take(frame, sent);
+        } else {
+            next.send(frame).onComplete(_ -> sent.run()).onFailure(failure -> lostNext(member, failure));
         }
     }
 

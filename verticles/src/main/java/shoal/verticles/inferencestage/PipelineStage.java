@@ -55,6 +55,7 @@ final class PipelineStage implements AutoCloseable {
     private final CopyShelf shelf;
     private final PageCopies copies = new PageCopies();
     private final WireRows rows;
+    private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
     private final LongConsumer tokenNanos;
@@ -91,6 +92,7 @@ final class PipelineStage implements AutoCloseable {
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.config().hidden());
+        this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
         this.log = new ReplayLog(logBytes);
@@ -98,6 +100,10 @@ final class PipelineStage implements AutoCloseable {
 
     Stage stage() {
         return stage;
+    }
+
+    StageEmbedding embedding() {
+        return embedding;
     }
 
     WireRows rows() {
@@ -509,6 +515,7 @@ final class PipelineStage implements AutoCloseable {
 
     @Override
     public void close() {
+        embedding.close();
         waiting.clear();
         List.copyOf(sequences.keySet()).forEach(this::close);
         samplings.clear();

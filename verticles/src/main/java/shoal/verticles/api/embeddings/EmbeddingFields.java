@@ -1,0 +1,76 @@
+package shoal.verticles.api.embeddings;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.Pooling;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.util.RawValue;
+
+/** Reads and writes the fields that the embedding routes share. */
+final class EmbeddingFields {
+    /** OpenAI's limit, by which clients size their batches. */
+    static final int MAX_INPUTS = 2048;
+
+    private EmbeddingFields() {}
+
+    /** Reads {@code input}: a text, a list of token ids, or a list of either. */
+    static List<Local.Prompt> inputs(JsonNode body) {
+        JsonNode input = body.path("input");
+        if (!input.isArray() || input.path(0).isNumber()) {
+            return List.of(input(input, "input"));
+        }
+        List<JsonNode> items = boundedList(body, "input");
+        return IntStream.range(0, items.size())
+                .mapToObj(i -> input(items.get(i), "input[" + i + "]"))
+                .toList();
+    }
+
+    private static Local.Prompt input(JsonNode value, String name) {
+        if (value.isArray()) {
+            return new Local.Prompt.Tokens(Fields.tokenIds(value, name));
+        }
+        if (!value.isString()) {
+            throw ApiException.wrong(
+                    name, name + " is " + Fields.kind(value) + ", it must be a text or a list of token ids");
+        }
+        return new Local.Prompt.Text(value.asString());
+    }
+
+    static List<JsonNode> boundedList(JsonNode body, String name) {
+        List<JsonNode> items = Fields.list(body, name);
+        if (items.size() > MAX_INPUTS) {
+            throw ApiException.wrong(
+                    name,
+                    name + " has " + items.size() + " entries, allowed are " + MAX_INPUTS
+                            + "; send them in several requests");
+        }
+        return items;
+    }
+
+    static @Nullable Boolean truncate(JsonNode body, @Nullable Boolean otherwise) {
+        return Fields.isGiven(body.path("truncate")) ? Boolean.valueOf(Fields.flag(body, "truncate")) : otherwise;
+    }
+
+    /** @param dimensions 0 for all */
+    static float[] unit(float[] vector, int dimensions) {
+        return Pooling.normalised(vector, dimensions == 0 ? vector.length : dimensions);
+    }
+
+    /** Formats the numbers now, on the worker, because an answer may hold millions of them. */
+    static JsonNode numbers(float[] vector) {
+        return Replies.object().rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
+    }
+
+    static ObjectNode listWithUsage(String model, Local.Embedded result) {
+        ObjectNode json = Replies.object().put("object", "list").put("model", model);
+        json.putObject("usage").put("prompt_tokens", result.tokens()).put("total_tokens", result.tokens());
+        return json;
+    }
+}

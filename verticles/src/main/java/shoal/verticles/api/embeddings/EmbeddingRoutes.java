@@ -1,0 +1,98 @@
+package shoal.verticles.api.embeddings;
+
+import io.vertx.core.Future;
+import io.vertx.core.Handler;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.util.List;
+import java.util.function.BiFunction;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Gives requests for vectors and scores to this process's coordinator. */
+public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bodies, ApiMetrics metrics) {
+    /** What a route needs of a model. */
+    private enum Need {
+        EMBEDDING("embedding", "embedding model", "hf.co/sentence-transformers/all-MiniLM-L6-v2"),
+        RERANK("rerank", "reranker", "hf.co/cross-encoder/ms-marco-MiniLM-L6-v2");
+
+        private final String capability;
+        private final String title;
+        private final String example;
+
+        Need(String capability, String title, String example) {
+            this.capability = capability;
+            this.title = title;
+            this.example = example;
+        }
+
+        boolean isMetBy(ModelCard model) {
+            return model.facts().capabilities().contains(capability);
+        }
+    }
+
+    public void mount(Router router) {
+        router.post("/v1/embeddings").handler(route(Need.EMBEDDING, OpenAiEmbeddings::read));
+        router.post("/api/embed").handler(route(Need.EMBEDDING, OllamaEmbeddings::read));
+        router.post("/api/embeddings").handler(route(Need.EMBEDDING, (body, _) -> OllamaEmbeddings.readSingle(body)));
+        router.post("/v1/rerank").handler(route(Need.RERANK, Reranking::read));
+    }
+
+    private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
+        return models.to((request, body, model) -> {
+            if (!need.isMetBy(model)) {
+                return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
+            }
+            Future<ObjectNode> answer = bodies.onWorker(() -> reader.apply(body, model.name()))
+                    .compose(call -> compute(request, call)
+                            .compose(result ->
+                                    bodies.onWorker(() -> call.answer().apply(result))));
+            return Replies.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
+        });
+    }
+
+    private static ApiException unfit(ModelCard model, Need need, List<ModelCard> served) {
+        String remedy = served.stream()
+                .filter(need::isMetBy)
+                .findFirst()
+                .map(other -> "ask for the model '" + other.name() + "'")
+                .orElse("serve one, such as " + need.example);
+        return ApiException.wrong("model", "the model '" + model.name() + "' is no " + need.title + "; " + remedy);
+    }
+
+    private Future<Local.Embedded> compute(RoutingContext request, EmbeddingCall call) {
+        if (call.request().inputs().isEmpty()) {
+            return Future.succeededFuture(new Local.Embedded(List.of(), 0));
+        }
+        if (request.response().closed()) {
+            throw ApiException.refused("the client has left");
+        }
+        request.response()
+                .closeHandler(_ -> bus.tell(
+                        Addresses.CANCEL_GENERATION,
+                        new Local.CancelGeneration(call.request().id())));
+        return bus.ask(Addresses.EMBED, call.request(), Local.class).map(answer -> switch (answer) {
+            case Local.Embedded result -> result;
+            case Local.PromptTooLong overflow -> throw ApiException.tooLong(call.field(), overflow);
+            case Local.GenerationNews.Broken broken -> throw explain(broken);
+            default -> throw new IllegalStateException("the coordinator answered with " + answer);
+        });
+    }
+
+    private static ApiException explain(Local.GenerationNews.Broken broken) {
+        return switch (broken.code()) {
+            case BUSY -> ApiException.of(429, "rate_limit_exceeded", broken.message());
+            case LOST, NOT_READY -> ApiException.notReady(broken.message());
+            case CONTEXT, CANCELLED -> ApiException.refused(broken.message());
+            default -> ApiException.of(500, "server_error", broken.message());
+        };
+    }
+}

@@ -1,0 +1,51 @@
+package shoal.verticles.api.embeddings;
+
+import java.util.List;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Translates Ollama's two routes. Its clients send no input to have a model loaded, and expect no vector then. */
+final class OllamaEmbeddings {
+    private OllamaEmbeddings() {}
+
+    /** {@code POST /api/embed}. */
+    static EmbeddingCall read(ObjectNode body, String model) {
+        long begun = System.nanoTime();
+        List<Local.Prompt> inputs = isEmpty(body.path("input")) ? List.of() : EmbeddingFields.inputs(body);
+        int dimensions = Fields.whole(body, "dimensions", 0, 0, Integer.MAX_VALUE);
+        var request = new Local.Embed(null, inputs, EmbeddingFields.truncate(body, true), dimensions);
+        return new EmbeddingCall("input", request, result -> {
+            ObjectNode json = Replies.object().put("model", model);
+            ArrayNode vectors = json.putArray("embeddings");
+            result.vectors()
+                    .forEach(vector -> vectors.add(EmbeddingFields.numbers(EmbeddingFields.unit(vector, dimensions))));
+            return json.put("total_duration", System.nanoTime() - begun)
+                    .put("load_duration", 0)
+                    .put("prompt_eval_count", result.tokens());
+        });
+    }
+
+    /** {@code POST /api/embeddings}, the older route, whose vector is not normalised. */
+    static EmbeddingCall readSingle(ObjectNode body) {
+        if (body.has("input") && !body.has("prompt")) {
+            throw ApiException.wrong(
+                    "prompt", "prompt is missing; this route takes prompt, and /api/embed takes input");
+        }
+        List<Local.Prompt> inputs = isEmpty(body.path("prompt"))
+                ? List.of()
+                : List.of(new Local.Prompt.Text(Fields.text(body, "", "prompt")));
+        return new EmbeddingCall("prompt", new Local.Embed(null, inputs, true, 0), result -> {
+            float[] vector = inputs.isEmpty() ? new float[0] : result.vectors().getFirst();
+            return Replies.object().set("embedding", EmbeddingFields.numbers(vector));
+        });
+    }
+
+    private static boolean isEmpty(JsonNode input) {
+        return !Fields.isGiven(input) || (input.isString() && input.asString().isEmpty());
+    }
+}

@@ -1,0 +1,66 @@
+package shoal.verticles.api.embeddings;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.IntStream;
+import shoal.bridge.model.Pooling;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Translates {@code POST /v1/rerank}, in the form that Cohere, Jina and llama.cpp share. */
+final class Reranking {
+    private Reranking() {}
+
+    static EmbeddingCall read(ObjectNode body, String model) {
+        String query = Fields.text(body, "", "query");
+        List<String> documents = documents(body);
+        int top = Fields.whole(body, "top_n", documents.size(), 0, Integer.MAX_VALUE);
+        boolean returnDocuments = Fields.flag(body, "return_documents");
+        List<Local.Prompt> inputs =
+                documents.stream().<Local.Prompt>map(Local.Prompt.Text::new).toList();
+        var request = new Local.Embed(query, inputs, EmbeddingFields.truncate(body, true), 0);
+        return new EmbeddingCall("query and documents", request, result -> {
+            List<Float> scores = result.vectors().stream().map(Pooling::score).toList();
+            ObjectNode json = EmbeddingFields.listWithUsage(model, result);
+            ArrayNode results = json.putArray("results");
+            for (int index : best(scores, top)) {
+                ObjectNode entry = results.addObject().put("index", index).put("relevance_score", scores.get(index));
+                if (returnDocuments) {
+                    entry.putObject("document").put("text", documents.get(index));
+                }
+            }
+            return json;
+        });
+    }
+
+    private static List<Integer> best(List<Float> scores, int count) {
+        return IntStream.range(0, scores.size())
+                .boxed()
+                .sorted(Comparator.comparing(scores::get, Comparator.reverseOrder()))
+                .limit(count)
+                .toList();
+    }
+
+    private static List<String> documents(ObjectNode body) {
+        if (!Fields.isGiven(body.path("documents"))) {
+            throw ApiException.wrong("documents", "documents is missing, it must be a list of texts");
+        }
+        List<String> texts = new ArrayList<>();
+        for (JsonNode document : EmbeddingFields.boundedList(body, "documents")) {
+            JsonNode text = document.isObject() ? document.path("text") : document;
+            if (!text.isString()) {
+                String name = "documents[" + texts.size() + "]";
+                throw ApiException.wrong(
+                        name,
+                        name + " is " + Fields.kind(document) + ", it must be a text or an object with the field text");
+            }
+            texts.add(text.asString());
+        }
+        return texts;
+    }
+}
