@@ -62,7 +62,7 @@ class DhtSimTest {
 
     /** In one data centre the answer is there before a person has blinked: no time-out is waited for. */
     @ParameterizedTest
-    @SeedSource(10)
+    @SeedSource(value = 10, quick = 2)
     void aSmallSwarmWorksFromTheFirstSecond(long seed) {
         var world = new DhtWorld(shoal.codec.sim.Simulation.of(seed).delayMillis(1, 5));
         Hash256 key = world.hash("key", 0);
@@ -81,7 +81,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(10)
+    @SeedSource(value = 10, quick = 2)
     void aQuestionAskedBeforeJoiningIsAnsweredAfter(long seed) {
         var world = DhtWorld.of(seed, 0);
         Hash256 key = world.hash("key", 0);
@@ -93,7 +93,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(20)
+    @SeedSource(value = 20, quick = 4)
     void aLookupFindsTheTrulyClosestNodes(long seed) {
         var world = DhtWorld.of(seed, 0);
         List<DhtWorld.Node> nodes = world.swarm(60, Duration.ofSeconds(20));
@@ -111,7 +111,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(3)
+    @SeedSource(value = 3, quick = 1)
     void aThirdOfTheSwarmMayDieAndOthersComeAndAllProvidersThatLiveAreFound(long seed) {
         var world = DhtWorld.of(seed, 0.05);
         List<DhtWorld.Node> nodes = new ArrayList<>(world.swarm(50, Duration.ofSeconds(10)));
@@ -131,7 +131,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(3)
+    @SeedSource(value = 3, quick = 1)
     void republishingOutlivesTheDeathOfEveryHolder(long seed) {
         var world = DhtWorld.of(seed, 0.02);
         List<DhtWorld.Node> nodes = new ArrayList<>(world.swarm(60, Duration.ofSeconds(10)));
@@ -151,7 +151,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(3)
+    @SeedSource(value = 3, quick = 1)
     void aDeadProvidersRecordExpiresAndAWithdrawnOneGoesAtOnce(long seed) {
         var world = DhtWorld.of(seed, 0);
         List<DhtWorld.Node> nodes = world.swarm(8, Duration.ofSeconds(1));
@@ -173,7 +173,7 @@ class DhtSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(5)
+    @SeedSource(value = 5, quick = 1)
     void whoJoinsLaterHoldsTheRecordsThatItShould(long seed) {
         var world = DhtWorld.of(seed, 0);
         List<DhtWorld.Node> nodes = world.swarm(4, Duration.ofSeconds(1));
@@ -187,7 +187,7 @@ class DhtSimTest {
 
     /** Liars name a full list of dead contacts, each time others, closer to the target than anybody. */
     @ParameterizedTest
-    @SeedSource(5)
+    @SeedSource(value = 5, quick = 1)
     void liarsDoNotStopALookup(long seed) {
         var world = DhtWorld.of(seed, 0.02);
         List<DhtWorld.Node> nodes = world.swarm(50, Duration.ofSeconds(10));

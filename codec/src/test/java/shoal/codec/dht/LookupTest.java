@@ -60,7 +60,7 @@ class LookupTest {
      * live, the first ten must be found. The oracle is the whole list, sorted.
      */
     @ParameterizedTest
-    @SeedSource(50)
+    @SeedSource(value = 50, quick = 10)
     void findsTheClosestLivingNodesOfAWorldWithAtMostThreeInFlight(long seed) {
         var random = new Seeds(seed).random("world", 0);
         Hash256 target = RoutingTableTest.randomHash(random);

@@ -120,7 +120,7 @@ final class NoisySpeedsTest {
     }
 
     @ParameterizedTest
-    @SeedSource(100)
+    @SeedSource(value = 100, quick = 20)
     void noiseLeavesNoLikeNodeOutAndMovesNothing(long seed) {
         RandomGenerator random = Simulation.of(seed).random("noise", 0);
         int nodes = random.nextInt(2, 6);
@@ -131,7 +131,7 @@ final class NoisySpeedsTest {
     }
 
     @ParameterizedTest
-    @SeedSource(100)
+    @SeedSource(value = 100, quick = 20)
     void whatIsSlowForLongIsMovedAwayFromOnce(long seed) {
         RandomGenerator random = Simulation.of(seed).random("noise", 0);
         int parts = random.nextInt(2, 5);
@@ -152,7 +152,7 @@ final class NoisySpeedsTest {
 
     /** The story of GuestsIT: a cut path and then a frozen node leave every stage on the spare, and both other nodes come back. */
     @ParameterizedTest
-    @SeedSource(100)
+    @SeedSource(value = 100, quick = 20)
     void stagesThatFellToOneNodeAreSpreadAtTheNextLook(long seed) {
         RandomGenerator random = Simulation.of(seed).random("noise", 0);
         var world = new World(random, 3, 2, 3);
@@ -178,7 +178,7 @@ final class NoisySpeedsTest {
     }
 
     @ParameterizedTest
-    @SeedSource(20)
+    @SeedSource(value = 20, quick = 4)
     void aQuietMachineIsToldFromOneHalfAsFast(long seed) {
         RandomGenerator random = Simulation.of(seed).random("noise", 0);
         var world = new World(random, 2, 9, 1.05);

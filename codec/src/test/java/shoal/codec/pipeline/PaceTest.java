@@ -16,7 +16,7 @@ import shoal.codec.sim.Simulation;
 final class PaceTest {
     /** Other work on the machine, long prompts and single outliers are no reason to move away. */
     @ParameterizedTest
-    @SeedSource(100)
+    @SeedSource(value = 100, quick = 20)
     void aBusyMachineIsNotSlow(long seed) {
         RandomGenerator random = Simulation.of(seed).random("times", 0);
         var pace = new Pace();
@@ -31,7 +31,7 @@ final class PaceTest {
     }
 
     @ParameterizedTest
-    @SeedSource(100)
+    @SeedSource(value = 100, quick = 20)
     void aMachineThatBecomesSlowIsNoticedSoonAndOnce(long seed) {
         RandomGenerator random = Simulation.of(seed).random("times", 0);
         var pace = new Pace();

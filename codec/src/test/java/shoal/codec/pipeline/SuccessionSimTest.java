@@ -423,7 +423,7 @@ final class SuccessionSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(300)
+    @SeedSource(value = 300, quick = 60)
     void noTwoCoordinatorsTellDifferentTokens(long seed) {
         World world = trouble(seed, false);
         world.simulation.runFor(Duration.ofSeconds(30));

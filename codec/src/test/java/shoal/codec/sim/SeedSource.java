@@ -12,4 +12,7 @@ import org.junit.jupiter.params.provider.ArgumentsSource;
 @ArgumentsSource(SeedSourceProvider.class)
 public @interface SeedSource {
     int value();
+
+    /** For a costly test, how many of them run without {@code ./shoal test --full}. */
+    int quick() default Integer.MAX_VALUE;
 }

@@ -16,9 +16,11 @@ final class SeedSourceProvider implements ArgumentsProvider {
         Method method = context.getRequiredTestMethod();
         String replayed = System.getProperty("shoal.seed");
         long base = (method.getDeclaringClass().getName() + "#" + method.getName()).hashCode();
+        SeedSource source = method.getAnnotation(SeedSource.class);
+        int count = Boolean.getBoolean("shoal.full") ? source.value() : Math.min(source.value(), source.quick());
         LongStream seeds = replayed != null
                 ? LongStream.of(Long.parseLong(replayed))
-                : LongStream.range(0, method.getAnnotation(SeedSource.class).value())
+                : LongStream.range(0, count)
                         .map(index -> Seeds.derive(base, index));
         return seeds.mapToObj(seed -> Arguments.of(Named.of("replay with -Dshoal.seed=" + seed, seed)));
     }

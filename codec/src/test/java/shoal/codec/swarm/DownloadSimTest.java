@@ -34,7 +34,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void fillsALongPathWithoutDuplicates(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 32 * MIB + 17, PIECE).delays(50, 50);
         SwarmWorld.Node seeder = world.seeder(10);
@@ -49,7 +49,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void finishesWithOneHonestPeerAmongLiars(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 3 * MIB + 17, PIECE).delays(1, 200);
         SwarmWorld.Node node = world.downloader(10);
@@ -69,7 +69,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void survivesPeersThatComeAndGo(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 8 * MIB + 1, PIECE).delays(5, 60);
         SwarmWorld.Node node = world.downloader(10);
@@ -88,7 +88,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void asksOnlyForWhatIsMissing(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 8 * MIB - 5, PIECE);
         int pieces = world.shape.count();
@@ -118,7 +118,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(6)
+    @SeedSource(value = 6, quick = 1)
     void coldNodesCostTheOriginLittleMoreThanOneCopy(long seed) {
         for (int nodes : new int[] {3, 6, 10}) {
             for (SourceClass sourceClass : List.of(SourceClass.ORIGIN, SourceClass.PEER)) {
@@ -166,7 +166,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void sparesTheOriginWherePeersHaveIt(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 16 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(50);
@@ -230,7 +230,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(40)
+    @SeedSource(value = 40, quick = 8)
     void triesTheOriginWithOnePieceInAHundred(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 64 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(30);
@@ -347,7 +347,7 @@ class DownloadSimTest {
 
     /** Each was promised pieces that nobody else has, and all who come later are sent to it for them. */
     @ParameterizedTest
-    @SeedSource(10)
+    @SeedSource(value = 10, quick = 2)
     void whoAsksAndNeverReadsDoesNotKeepFirstCopiesFromOthers(long seed) {
         SwarmWorld world = new SwarmWorld(seed, 16 * MIB, PIECE);
         SwarmWorld.Node origin = world.origin(10).superSeeding();
@@ -381,7 +381,7 @@ class DownloadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(3)
+    @SeedSource(value = 3, quick = 1)
     void hundredPeersWithChurnLossAndLiars(long seed) {
         Crowd.Outcome outcome = Crowd.run(seed, 100, 16 * MIB + 77, PIECE);
         System.out.println("100 peers, seed " + seed + ": " + outcome);
