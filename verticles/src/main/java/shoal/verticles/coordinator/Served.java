@@ -417,6 +417,7 @@ final class Served {
         var left = List.copyOf(running.values());
         running.clear();
         left.forEach(generation -> generation.listener.failed(code, message));
+        fail(message); // No canary will come back now.
     }
 
     // -------------------------------------------------------------------------------------------- effects

@@ -143,6 +143,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     void rest(String why) {
         tellWaiting("");
         working = false;
+        again = true; // An attempt under way fails now, and no node is to blame.
         closing = false;
         pipeline = null;
         interrupted = null;
