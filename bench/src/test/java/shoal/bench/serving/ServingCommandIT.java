@@ -9,6 +9,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -46,6 +49,27 @@ class ServingCommandIT {
                 json::toString);
         assertEquals(1, json.path("rows").get(0).path("kills").asInt(), json::toString);
         assertTrue(json.path("rows").get(0).path("ms").asDouble() > 0, json::toString);
+    }
+
+    @Test
+    @Tag("slow")
+    void fairnessMeasuresAnswersBesideALongPromptAndItsNextTurn() throws Exception {
+        Path model = folder.resolve("long.gguf");
+        var recipe = new Recipe("long", Recipe.Family.LLAMA, 4, 128, 4, 1, 32, 256, 1024, 32_768, 1e6f, 0, 0, 0, true);
+        RandomModel.write(recipe, FileType.Q8_0, false, 1, model, _ -> {});
+        Path report = folder.resolve("report.json");
+        assertEquals(
+                0,
+                new CommandLine(new ServingCommand())
+                        .execute("--model=" + model, "--parts=fairness", "--nodes=2", "--report=" + report));
+        JsonNode json = JsonMapper.shared().readTree(Files.readString(report));
+        assertEquals(2, json.path("ratios").size(), json::toString);
+        JsonNode second = json.path("rows")
+                .valueStream()
+                .filter(row -> row.path("what").asString().equals("second turn"))
+                .findFirst()
+                .orElseThrow();
+        assertTrue(second.path("cached").asInt() >= 30_000, json::toString);
     }
 
     @Test

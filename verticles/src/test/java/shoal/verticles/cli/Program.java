@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.store.ModelSplitter;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -67,6 +68,17 @@ final class Program implements AutoCloseable {
         arguments.addAll(List.of("--config", profile.toString(), "--set", "api.port=0"));
         arguments.addAll(List.of(options));
         return start(name, arguments.toArray(String[]::new));
+    }
+
+    /** Splits a model into a seed directory, which it returns. It saves the start of a process. */
+    Path seeds(Path model, int shards) {
+        try {
+            Path seeds = Files.createDirectories(directory.resolve("seeds"));
+            new ModelSplitter().split(model, shards, seeds, "");
+            return seeds;
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
+        }
     }
 
     /** All that was started so far. */

@@ -53,10 +53,15 @@ final class PublishedModels {
         return Program.JSON.readTree(file).path("cases");
     }
 
+    /** Where tests keep what is too large to fetch in each run. */
+    static Path cache() throws IOException {
+        String cache = System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache");
+        return Files.createDirectories(Path.of(cache, "shoal-tests"));
+    }
+
     /** Gemma 3 270M in Q4_K_M. */
     static Path gemma(Path scratch) throws Exception {
-        String cache = System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache");
-        Path file = Files.createDirectories(Path.of(cache, "shoal-tests")).resolve("gemma3-270m-Q4_K_M.gguf");
+        Path file = cache().resolve("gemma3-270m-Q4_K_M.gguf");
         if (Files.exists(file)) {
             return file;
         }
