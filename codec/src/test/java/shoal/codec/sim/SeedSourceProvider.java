@@ -20,8 +20,7 @@ final class SeedSourceProvider implements ArgumentsProvider {
         int count = Boolean.getBoolean("shoal.full") ? source.value() : Math.min(source.value(), source.quick());
         LongStream seeds = replayed != null
                 ? LongStream.of(Long.parseLong(replayed))
-                : LongStream.range(0, count)
-                        .map(index -> Seeds.derive(base, index));
+                : LongStream.range(0, count).map(index -> Seeds.derive(base, index));
         return seeds.mapToObj(seed -> Arguments.of(Named.of("replay with -Dshoal.seed=" + seed, seed)));
     }
 }

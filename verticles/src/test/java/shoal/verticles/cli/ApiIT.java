@@ -66,11 +66,10 @@ final class ApiIT {
     @Test
     void answersInTheFormOfOpenAi() throws Exception {
         Path model = withTemplate(directory);
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", model.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(model, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
+        PlanAndProofChecks.withoutCoordinator(program, bootstrap);
         var coordinator = program.role(
                 "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
         base = coordinator.awaitEvent("ready").path("api").asString();
@@ -78,6 +77,8 @@ final class ApiIT {
         assertTrue(early.path("reason").asString().contains("not ready"), early::toString);
         var refused = post("/completions", "{\"prompt\":\"Once\"}", 503);
         assertTrue(refused.path("error").path("message").asString().contains("not ready"), refused::toString);
+        var planAndProof = new PlanAndProofChecks(program, bootstrap, base);
+        planAndProof.withoutNodes();
         var nodes = new ArrayList<Program.Running>();
         for (int i = 0; i < 2; i++) {
             nodes.add(program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap));
@@ -94,6 +95,7 @@ final class ApiIT {
         aThousandWait();
         aStreamGoesOnWhereItsConnectionBroke();
         metricsCount();
+        planAndProof.withTwoNodes(seeds);
     }
 
     private void completions(String alone) throws Exception {

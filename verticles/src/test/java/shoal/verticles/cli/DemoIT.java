@@ -78,9 +78,9 @@ final class DemoIT {
     }
 
     @Test
-    void aModelWithAChatTemplateAnswersAQuestionAndSurvivesAKill() throws IOException {
+    void aModelWithAChatTemplateSurvivesAKillOnReplicasThatFetchFromNodes() throws IOException {
         String model = ApiIT.withTemplate(directory).toString();
-        JsonNode report = demo("--model", model, "--shards", "2", "--kill");
+        JsonNode report = demo("--model", model, "--nodes", "5", "--shards", "2", "--kill");
         JsonNode alone = program.run(
                         "alone",
                         "generate",
@@ -96,20 +96,15 @@ final class DemoIT {
         assertEquals(alone.path("prompt_tokens"), report.path("prompt_tokens"));
         assertEquals(alone.path("tokens"), report.path("tokens"));
         assertTrue(report.has("killed"), report::toString);
-    }
-
-    @Test
-    void replicasFetchFromNodes() {
-        JsonNode report = demo("--nodes", "5", "--shards", "2", "--tokens", "8");
         assertTrue(report.path("bytes").path("peers").asLong() > 0, report::toString);
     }
 
     @Test
     void childrenEndWhenTheLauncherIsKilled() {
-        var demo = program.start("demo", "demo", "--nodes", "2", "--shards", "2", "--tokens", "300");
+        var demo = program.start("demo", "demo", "--nodes", "1", "--shards", "1", "--tokens", "300");
         demo.awaitLine(" 6/19 ");
         List<ProcessHandle> children = demo.descendants();
-        assertEquals(4, children.size(), demo::said);
+        assertEquals(3, children.size(), demo::said);
         demo.kill();
         try {
             children.forEach(Program::awaitEnd);

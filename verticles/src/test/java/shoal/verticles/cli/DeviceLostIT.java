@@ -86,9 +86,7 @@ final class DeviceLostIT {
     void anAnswerOutlivesItsDevice() throws Exception {
         Path library = breakingLibrary();
         Path broken = directory.resolve("broken");
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
         var coordinator = program.role("coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap);

@@ -47,9 +47,7 @@ final class GuestsIT {
     @BeforeEach
     void start() throws SocketException {
         program = new Program(directory);
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();
         coordinator = program.role(

@@ -67,9 +67,7 @@ final class RecoveryIT {
     void answersSurviveTheirStages() throws Exception {
         long seed = RunSeed.of(getClass());
         var random = new Random(seed);
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
         var coordinator = program.role(

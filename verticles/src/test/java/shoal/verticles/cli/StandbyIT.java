@@ -53,9 +53,7 @@ final class StandbyIT {
 
     /** Two nodes, a coordinator, and one that stands by. */
     private void swarm() {
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
+        Path seeds = program.seeds(Program.MODEL, 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         bootstrap = rendezvous.awaitReady().toString();
         first = program.role(
@@ -69,7 +67,7 @@ final class StandbyIT {
     }
 
     @Test
-    void answersGoOnWhenTheirCoordinatorIsKilled() throws Exception {
+    void answersGoOnWhenTheirCoordinatorFreezesOrIsKilled() throws Exception {
         swarm();
         try (var atFirst = new Streams(api(first), TOKENS, true);
                 var atSecond = new Streams(api(second), TOKENS, true)) {
@@ -79,41 +77,41 @@ final class StandbyIT {
                     atSecond.swarm()::toString);
             assertEquals(undisturbed.getFirst(), atSecond.begin(1).texts().getFirst(), "handed on to the first");
 
-            List<String> call = atFirst.chat(FORCED_CALL, 15);
-            Streams.UnderWay answers = atFirst.begin(STREAMS);
+            theFirstFreezesAndStandsByFromThenOn(undisturbed, atFirst, atSecond);
+
+            List<String> call = atSecond.chat(FORCED_CALL, 15);
+            Streams.UnderWay answers = atSecond.begin(STREAMS);
             answers.awaitAll(anyMoment());
-            first.kill();
-            assertCallGoesOn(call, atSecond);
-            assertSame(undisturbed, atSecond.goOn(answers), second, first);
-            assertEquals(undisturbed, atSecond.begin(STREAMS).texts(), second::said);
+            second.kill();
+            assertCallGoesOn(call, atFirst);
+            assertSame(undisturbed, atFirst.goOn(answers), first, second);
+            assertEquals(undisturbed, atFirst.begin(STREAMS).texts(), first::said);
+            assertTrue(
+                    first.errors().stream().noneMatch(line -> line.contains("did not pass within 60 s")),
+                    "the first one waited for a canary of its former term");
 
             var third = program.role("third", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--standby");
             third.awaitLog("stands by for coordinator");
             try (var atThird = new Streams(api(third), TOKENS, true)) {
-                Streams.UnderWay again = atSecond.begin(STREAMS);
+                Streams.UnderWay again = atFirst.begin(STREAMS);
                 again.awaitAll(anyMoment());
-                second.kill();
-                assertSame(undisturbed, atThird.goOn(again), third, second);
+                first.kill();
+                assertSame(undisturbed, atThird.goOn(again), third, first);
             }
         }
     }
 
-    @Test
-    void oneThatWasFrozenStandsByFromThenOn() throws Exception {
-        swarm();
-        try (var atFirst = new Streams(api(first), TOKENS, true);
-                var atSecond = new Streams(api(second), TOKENS, true)) {
-            List<String> undisturbed = atFirst.begin(STREAMS).texts();
-            Streams.UnderWay answers = atFirst.begin(STREAMS);
-            answers.awaitAll();
-            signal("STOP", first);
-            second.awaitEvent("swarm_ready");
-            signal("CONT", first);
-            assertSame(undisturbed, atSecond.goOn(answers), second, first);
-            first.awaitLog("this one stands by");
-            first.awaitLog("stands by for coordinator");
-            assertEquals(undisturbed, atFirst.begin(STREAMS).texts(), "handed on to the second");
-        }
+    private void theFirstFreezesAndStandsByFromThenOn(List<String> undisturbed, Streams atFirst, Streams atSecond)
+            throws Exception {
+        Streams.UnderWay answers = atFirst.begin(STREAMS);
+        answers.awaitAll();
+        signal("STOP", first);
+        second.awaitEvent("swarm_ready");
+        signal("CONT", first);
+        assertSame(undisturbed, atSecond.goOn(answers), second, first);
+        first.awaitLog("this one stands by");
+        first.awaitLog("stands by for coordinator");
+        assertEquals(undisturbed, atFirst.begin(STREAMS).texts(), "handed on to the second");
     }
 
     /** The successor repeats the events that the client has heard, and completes the call. */

@@ -22,6 +22,7 @@ import tools.jackson.databind.JsonNode;
 
 /** Swarms started role by role, as README shows it, and what a program hears that joins their event bus. */
 final class SwarmIT {
+    private static final String[] ON_IPV6 = {"--set", "quic.host=::1", "--port", "0"};
 
     @TempDir
     private Path directory;
@@ -40,28 +41,27 @@ final class SwarmIT {
 
     /** A seed directory with one unsplit model is enough: the coordinator cuts it, and each node fetches its layers only. */
     @Test
-    void aModelThatNobodyHasSplitIsCutByLayers() throws Exception {
+    void anUnsplitModelIsCutByLayersOverIpv6BehindASecret() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         Files.copy(Program.MODEL, seeds.resolve("stories.gguf"));
-        String bootstrap = "127.0.0.1:" + freePort();
-        program.role(
-                "rendezvous",
-                "rendezvous",
-                "--port",
-                bootstrap.substring(bootstrap.indexOf(':') + 1),
-                "--seed-dir",
-                seeds.toString());
+        Path secret = Files.writeString(directory.resolve("secret"), "correct horse battery staple\n");
+        String[] insider = with(ON_IPV6, "--set", "cluster.secretFile=" + secret);
+        var rendezvous = program.role("rendezvous", "rendezvous", with(insider, "--seed-dir", seeds.toString()));
+        String bootstrap = rendezvous.awaitReady().toString();
+        assertTrue(bootstrap.startsWith("["), bootstrap);
+        String[] joining = with(insider, "--bootstrap", bootstrap);
         for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
+            program.role(name, "node", joining);
         }
-        var coordinator = program.role(
-                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
+        var coordinator = program.role("coordinator", "coordinator", with(joining, "--set", "coordinator.nodes=2"));
         String at = coordinator.awaitReady().toString();
         coordinator.awaitEvent("swarm_ready");
         String[] question = {"--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json", "--logprobs", "2"};
         var there = program.run(
                 "there",
-                Stream.concat(Stream.of("generate", "--at", at), Stream.of(question))
+                Stream.concat(
+                                Stream.of("generate", "--at", at, "--secret-file", secret.toString()),
+                                Stream.of(question))
                         .toArray(String[]::new));
         var here = program.run(
                 "here",
@@ -83,14 +83,15 @@ final class SwarmIT {
             assertEquals(1, file.path("used_for").size(), file.toString());
         }
         aThirdNodeTakesSomeOver(
-                bootstrap, coordinator.awaitEvent("ready").path("api").asString());
+                joining, coordinator.awaitEvent("ready").path("api").asString());
+        strangersStayOut(rendezvous, at, secret);
     }
 
     /** The others drop from memory what they compute no more. */
-    private void aThirdNodeTakesSomeOver(String bootstrap, String base) throws Exception {
+    private void aThirdNodeTakesSomeOver(String[] joining, String base) throws Exception {
         try (var streams = new Streams(base, 8)) {
             List<String> before = streams.begin(1).texts();
-            program.role("three", "node", "--port", "0", "--bootstrap", bootstrap);
+            program.role("three", "node", joining);
             JsonNode swarm =
                     streams.awaitSwarm(now -> Streams.in(now, "serving").size() == 3 && layers(now) == 8);
             assertTrue(swarm.path("ready").asBoolean(), swarm.toString());
@@ -260,35 +261,19 @@ final class SwarmIT {
         assertEquals("error", notItsJob.path("status").asString(), notItsJob::toString);
     }
 
-    @Test
-    void aSecretKeepsStrangersOutAndIpv6Works() throws IOException {
-        Path seeds = split(1);
-        Path secret = Files.writeString(directory.resolve("secret"), "correct horse battery staple\n");
+    private void strangersStayOut(Program.Running rendezvous, String at, Path secret) throws IOException {
         Path other = Files.writeString(directory.resolve("other"), "another horse, another staple\n");
-        String[] common = {"--set", "quic.host=::1", "--port", "0"};
-        var rendezvous = program.role(
-                "rendezvous",
-                "rendezvous",
-                with(common, "--seed-dir", seeds.toString(), "--set", "cluster.secretFile=" + secret));
         String bootstrap = rendezvous.awaitReady().toString();
-        assertTrue(bootstrap.startsWith("["), bootstrap);
-        var coordinator = program.role(
-                "coordinator",
-                "coordinator",
-                with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + secret));
-        program.role("node", "node", with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + secret));
         var wrong = program.role(
-                "wrong", "node", with(common, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + other));
+                "wrong", "node", with(ON_IPV6, "--bootstrap", bootstrap, "--set", "cluster.secretFile=" + other));
         assertOneLine(wrong, "secret");
-        var none = program.role("none", "node", with(common, "--bootstrap", bootstrap));
+        var none = program.role("none", "node", with(ON_IPV6, "--bootstrap", bootstrap));
         assertOneLine(none, "secret");
         var elsewhere = program.role(
                 "elsewhere",
                 "node",
-                with(common, "--bootstrap", bootstrap, "--cluster", "barn", "--set", "cluster.secretFile=" + secret));
+                with(ON_IPV6, "--bootstrap", bootstrap, "--cluster", "barn", "--set", "cluster.secretFile=" + secret));
         assertOneLine(elsewhere, "serves cluster 'shoal', not 'barn'");
-        coordinator.awaitEvent("swarm_ready");
-        String at = coordinator.awaitReady().toString();
         var told = program.run(
                 "told",
                 "generate",

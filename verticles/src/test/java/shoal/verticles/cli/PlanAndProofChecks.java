@@ -11,10 +11,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.codec.base.Endpoint;
@@ -23,47 +19,34 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A swarm that is asked for its plan and for proofs, and what is seen when a part of it is damaged, gone, or invented. */
-final class PlanVerifyIT {
+/** Checks {@code plan} and {@code verify} on the swarm of {@link ApiIT}, also when a part of it is damaged, gone, or invented. */
+final class PlanAndProofChecks {
     private static final String[] PROOF = {"--tokens", "6", "--json"};
 
-    @TempDir
-    private Path directory;
+    private final Program program;
+    private final String bootstrap;
+    private final String base;
 
-    private Program program;
-    private String base;
-
-    @BeforeEach
-    void open() {
-        program = new Program(directory);
+    PlanAndProofChecks(Program program, String bootstrap, String base) {
+        this.program = program;
+        this.bootstrap = bootstrap;
+        this.base = base;
     }
 
-    @AfterEach
-    void close() {
-        program.close();
-    }
-
-    @Test
-    void aSwarmShowsItsPlanAndProvesItself() throws Exception {
-        Path seeds = directory.resolve("seeds");
-        var split = program.run("split", "split", Program.MODEL.toString(), "--shards", "2", "--out", seeds.toString());
-        assertEquals(0, split.awaitExit(), split::said);
-        var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
-        String bootstrap = rendezvous.awaitReady().toString();
+    static void withoutCoordinator(Program program, String bootstrap) {
         var nobody = program.run("plan", "plan", "--bootstrap", bootstrap);
         assertEquals(1, nobody.awaitExit(), nobody::said);
         assertTrue(nobody.said().contains("has no coordinator. Start one with: shoal coordinator"), nobody::said);
-        var coordinator = program.role(
-                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
-        base = coordinator.awaitEvent("ready").path("api").asString();
-        for (String name : List.of("one", "two")) {
-            program.role(name, "node", "--port", "0", "--bootstrap", bootstrap);
-        }
+    }
+
+    void withoutNodes() {
         var early = program.run("verify", "verify", "--at", base);
         assertEquals(1, early.awaitExit(), early::said);
         assertTrue(early.said().contains("the swarm is not ready"), early::said);
-        coordinator.awaitEvent("swarm_ready");
+    }
 
+    /** Leaves the first shard in the seed directory damaged. */
+    void withTwoNodes(Path seeds) throws IOException, InterruptedException {
         JsonNode plan = measuredPlan();
         assertEquals(2, plan.path("stages").size(), plan::toString);
         assertTrue(plan.path("exact").asBoolean() && plan.path("measured").asBoolean(), plan::toString);
