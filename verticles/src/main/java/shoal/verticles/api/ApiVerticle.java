@@ -98,6 +98,7 @@ public final class ApiVerticle extends VerticleBase {
         PageFiles.mount(router);
         router.route().handler(access::checkKey);
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
+        router.post().handler(JsonBodies::requireType);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_BYTES));
         new OpenAiRoutes(models, generator).mount(router);
         new AnthropicRoutes(models, generator).mount(router);

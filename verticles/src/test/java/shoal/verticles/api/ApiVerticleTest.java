@@ -6,10 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -20,16 +25,25 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
+import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
+import tools.jackson.databind.json.JsonMapper;
 
-/** The door by itself, without a coordinator behind it. */
+/** The HTTP server before a scripted coordinator, which stays silent or breaks off when a test says so. */
+@Timeout(120)
 final class ApiVerticleTest {
     private static final long BOUND_SECONDS = 60;
 
@@ -37,6 +51,8 @@ final class ApiVerticleTest {
     private final HttpClient http = HttpClient.newHttpClient();
     private QuicEndpoint endpoint;
     private String url;
+    private final CommandBus bus = CommandBus.install(vertx);
+    private final CompletableFuture<String> started = new CompletableFuture<>();
 
     @BeforeEach
     void open() {
@@ -52,7 +68,17 @@ final class ApiVerticleTest {
                         null,
                         "test",
                         QuicEndpoint.PROTOCOL)));
-        var api = new ApiVerticle(endpoint, CommandBus.install(vertx), profile, null);
+        var facts = new Local.ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
+        bus.answerLocally(
+                Addresses.SWARM_STATE,
+                Local.AskSwarm.class,
+                _ -> Future.succeededFuture(new Local.SwarmState("m", facts, true, true, "", 0, List.of())));
+        bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, start -> {
+            started.complete(Addresses.generation(start.id()));
+            return Future.succeededFuture(
+                    new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));
+        });
+        var api = new ApiVerticle(endpoint, bus, profile, null, Duration.ofMillis(5));
         await(vertx.deployVerticle(api));
         url = api.baseUrl() + "/completions";
     }
@@ -109,6 +135,95 @@ final class ApiVerticleTest {
         HttpResponse<String> refused = ask(HttpRequest.BodyPublishers.noBody()).get(BOUND_SECONDS, TimeUnit.SECONDS);
         assertEquals(400, refused.statusCode(), refused::body);
         assertTrue(refused.body().contains("the body is no JSON object"), refused::body);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        /v1/chat/completions | : keep-alive | /error/message
+        /v1/completions      | : keep-alive | /error/message
+        /v1/responses        | : keep-alive | /response/error/message
+        /v1/messages         | event: ping  | /error/message
+        /api/chat            | '  '         | /error
+        """)
+    void aSilentStreamIsKeptAliveAndBreaksInItsOwnForm(String path, String sign, String error) throws Exception {
+        String body = afterSilence(path, true, sign, new Local.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+        String last = body.lines().filter(line -> line.contains("{")).toList().getLast();
+        assertEquals(
+                "gone",
+                JsonMapper.shared()
+                        .readTree(last.replaceFirst("^data: ", ""))
+                        .at(error)
+                        .asString());
+    }
+
+    @Test
+    void aSilentWholeAnswerIsPaddedAndStaysJson() throws Exception {
+        var ended = new Local.GenerationNews.Ended(
+                List.of(new ReplyEvent.Text("late")), true, null, 1, 0, 0, 0, List.of(), 0, true);
+        assertEquals(
+                "late",
+                JsonMapper.shared()
+                        .readTree(afterSilence("/v1/completions", false, "\n\n", ended))
+                        .at("/choices/0/text")
+                        .asString());
+    }
+
+    @Test
+    void aPaddedAnswerStillTellsItsError() throws Exception {
+        String body =
+                afterSilence("/v1/messages", false, "\n", new Local.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+        assertEquals(
+                "api_error",
+                JsonMapper.shared().readTree(body).at("/error/type").asString());
+    }
+
+    /** Reads until the sign of life, lets the generation end, and returns the whole body. */
+    private String afterSilence(String path, boolean stream, String sign, Local.GenerationNews end) throws Exception {
+        String body = """
+            {"prompt": "a", "input": "a", "messages": [{"role": "user", "content": "a"}], "stream":""" + stream + "}";
+        HttpRequest request = HttpRequest.newBuilder(URI.create(url).resolve(path))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        try (InputStream in =
+                http.send(request, HttpResponse.BodyHandlers.ofInputStream()).body()) {
+            var heard = new StringBuilder();
+            while (heard.indexOf(sign) < 0) {
+                int next = in.read();
+                assertTrue(next >= 0, heard::toString);
+                heard.append((char) next);
+            }
+            bus.tell(started.get(), end);
+            return heard + new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"localhost:1,200", "[::1]:1,200", "127.0.0.2,200", "127.example.org,403", "notlocalhost,403"})
+    void onlyLoopbackNamesAreAnswered(String host, int status) throws Exception {
+        try (var socket =
+                new Socket(InetAddress.getLoopbackAddress(), URI.create(url).getPort())) {
+            socket.getOutputStream()
+                    .write(("HEAD /health HTTP/1.1\r\nHost: " + host + "\r\n\r\n").getBytes(StandardCharsets.UTF_8));
+            assertEquals(
+                    "HTTP/1.1 " + status, new String(socket.getInputStream().readNBytes(12), StandardCharsets.UTF_8));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"OPTIONS,Origin,403", "POST,Origin,415", "POST,Referer,200"})
+    void noWebPageMayAskByDefaultButCurlNeedsNoContentType(String method, String header, int status) throws Exception {
+        HttpResponse<String> answer = http.send(
+                HttpRequest.newBuilder(URI.create(url).resolve("/api/generate"))
+                        .header(header, "http://localhost:5173")
+                        .header("Content-Type", "application/x-www-form-urlencoded")
+                        .method(
+                                method,
+                                HttpRequest.BodyPublishers.ofString("{\"system\":\"" + "100% ".repeat(9000) + "\"}"))
+                        .build(),
+                HttpResponse.BodyHandlers.ofString());
+        assertEquals(status, answer.statusCode(), answer::body);
+        assertEquals(List.of(), answer.headers().allValues("Access-Control-Allow-Origin"));
     }
 
     private static <T> T await(Future<T> future) {

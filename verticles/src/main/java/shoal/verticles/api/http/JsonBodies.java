@@ -37,12 +37,16 @@ public final class JsonBodies {
     }
 
     /** @throws ApiException for another content type, which any web page could send without a preflight */
-    public Future<ObjectNode> read(RoutingContext request) {
+    public static void requireType(RoutingContext request) {
         String type = request.request().getHeader("Content-Type");
         if (type == null || !type.toLowerCase(Locale.ROOT).startsWith("application/json")) {
             throw ApiException.of(
                     415, "unsupported_media_type", "the body must be sent with Content-Type: application/json");
         }
+        request.next();
+    }
+
+    public Future<ObjectNode> read(RoutingContext request) {
         Buffer body = request.body().buffer();
         return onWorker(() -> object(body));
     }
