@@ -111,7 +111,7 @@ test("the page and its feed ask for the key", async () => {
 test("the remedy of a problem works, and pieces show by source", async () => {
   const problem = await page.locator("#problem", { hasText: "A node joins with" }).innerText();
   assert.ok(await button("Send").isDisabled());
-  node = shoal(...problem.split("with: shoal ")[1].split(" "), "--threads=1", "--device=cpu");
+  node = shoal(...problem.split("with: ./shoal ")[1].split(" "), "--threads=1", "--device=cpu");
   await page
     .locator(".transfer", { hasText: /(rendezvous|peers) [\d.]+ MB/ })
     .first()
@@ -188,7 +188,7 @@ test("another model is chosen, and tells when its context is full", async () => 
   await ask("Once upon a time ".repeat(200));
   await reply.getByText("Start a new chat").waitFor();
   await ask("Once upon a time", { stop: "." });
-  await reply.getByText(/there (was|lived)/).waitFor();
+  await reply.getByText("lived in a small town").waitFor();
 });
 
 test("a conversation is deleted", async () => {

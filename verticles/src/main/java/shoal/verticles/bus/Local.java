@@ -400,7 +400,7 @@ public sealed interface Local {
     /**
      * How the swarm is.
      *
-     * @param machines whether all machines are asked, which takes up to a second; else none are listed
+     * @param machines whether all machines are asked, which takes up to two seconds; else none are listed
      */
     record AskSwarm(boolean machines) implements Local {}
 

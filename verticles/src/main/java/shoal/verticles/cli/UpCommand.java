@@ -78,7 +78,7 @@ final class UpCommand implements Callable<Integer> {
             for (RoleProcess coordinator : coordinators) {
                 System.out.println("ready: " + Main.printable(swarm.awaitServing(coordinator)));
             }
-            System.out.println("Ctrl-C ends it.");
+            System.out.println("More nodes can join with --bootstrap " + swarm.bootstrap() + ". Ctrl-C ends it.");
             swarm.awaitFailure();
         }
         return CommandLine.ExitCode.OK;

@@ -84,7 +84,7 @@ final class Members {
             if (here >= needed) {
                 return Future.succeededFuture();
             }
-            waiting.accept(needed + " nodes to join, " + here + " are here" + outdated());
+            waiting.accept((needed == 1 ? "a node" : needed + " nodes") + " to join, and has " + here + outdated());
             return vertx.timer(POLL_MILLIS, TimeUnit.MILLISECONDS).compose(_ -> await(needed, waiting));
         });
     }

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,7 @@ final class SwarmStatus {
     private final Watch watch;
     private final Supplier<@Nullable Pipeline> pipeline;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
+    private Local.ProvidersFound listed = new Local.ProvidersFound(List.of());
 
     SwarmStatus(
             CommandBus bus,
@@ -56,13 +58,17 @@ final class SwarmStatus {
         this.pipeline = pipeline;
     }
 
-    /** Asks every machine that is known or listed in the DHT; takes a second at most. */
+    /** Asks every machine that is known or listed in the DHT; takes two seconds at most. */
     Future<List<Local.NodeState>> machines() {
         return bus.ask(
                         Addresses.FIND_PROVIDERS,
                         new Local.FindProviders(
                                 DhtKeys.cluster(profile.cluster().name())),
                         Local.ProvidersFound.class)
+                // A lookup waits long for a machine that has just died, which is when people look here.
+                .onSuccess(found -> listed = found)
+                .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise(_ -> listed)
                 .compose(providers -> {
                     var ids = new TreeSet<>(members.ids());
                     providers

@@ -509,7 +509,10 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     /** While answers wait, the canary goes ahead of them, and what stages that took over lack right behind it; else it goes alone. */
     private Future<Void> tryOut(Model known, Pipeline planned, Duration patience) {
         if (pipeline != null || generations.running() == 0) {
-            return Canary.fly(vertx, generations, known, planned, patience).compose(_ -> warmUp.once(known, planned));
+            return Canary.fly(vertx, generations, known, planned, patience).compose(_ -> {
+                waitingFor = "its warm-up to end, which takes a few seconds";
+                return warmUp.once(known, planned);
+            });
         }
         trying = planned;
         return generations

@@ -4,7 +4,6 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +36,6 @@ public final class SwarmFeed {
     private final Set<HttpServerResponse> viewers = new HashSet<>();
     private final Transfers transfers = new Transfers();
     private String waitingReason = "";
-    private List<ModelCard> cards = List.of();
     private boolean looking;
 
     public SwarmFeed(
@@ -90,9 +88,7 @@ public final class SwarmFeed {
         if (!looking) {
             return;
         }
-        models.all()
-                .onSuccess(served -> cards = served)
-                .compose(_ -> bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class))
+        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class)
                 .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork(), Local.Work.class)
                         .map(work -> event(picture, state, work)))
                 .onSuccess(event -> viewers.stream()
@@ -107,7 +103,8 @@ public final class SwarmFeed {
         long now = System.nanoTime();
         ObjectNode json = picture.next(new SwarmPicture.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
-        json.putArray("models").addAll(cards.stream().map(ModelCard::toJson).toList());
+        json.putArray("models")
+                .addAll(models.lastKnown(state).stream().map(ModelCard::toJson).toList());
         transfers.write(json.putArray("transfers"), now);
         if (state.ready()) {
             json.putNull("problem");
@@ -128,17 +125,22 @@ public final class SwarmFeed {
                 .count();
         if (!waitingReason.isEmpty()
                 || !state.accepting() && nodes < profile.coordinator().nodes()) {
-            return "A node joins with: shoal node --config config/node.json --bootstrap "
-                    + profile.bootstrap().getFirst()
-                    + (profile.cluster().name().equals("shoal")
-                            ? ""
-                            : " --cluster " + profile.cluster().name())
-                    + (profile.cluster().secretFile() == null
-                            ? ""
-                            : " --listen-addr ITS_ADDRESS --set cluster.secretFile=FILE");
+            return "A node joins with: " + joinCommand();
         }
         return state.accepting()
                 ? "Other nodes are taking over, and answers will go on."
                 : "If this lasts, run shoal doctor on each node.";
+    }
+
+    private String joinCommand() {
+        Profile.Cluster cluster = profile.cluster();
+        return "./shoal node --config config/node.json --bootstrap "
+                + shellWord(profile.bootstrap().getFirst())
+                + (cluster.name().equals("shoal") ? "" : " --cluster " + shellWord(cluster.name()))
+                + (cluster.secretFile() == null ? "" : " --listen-addr ITS_ADDRESS --set cluster.secretFile=FILE");
+    }
+
+    private static String shellWord(String text) {
+        return text.matches("[\\w./:-]+") ? text : "'" + text.replace("'", "'\\''") + "'";
     }
 }

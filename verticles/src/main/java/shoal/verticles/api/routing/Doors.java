@@ -89,6 +89,12 @@ public final class Doors {
         return begun;
     }
 
+    /** Returns at once, and refreshes the list for the next call. */
+    List<Served> lastKnown() {
+        models();
+        return known;
+    }
+
     /** Where a model is ready, or null. */
     Future<@Nullable Contact> find(String model) {
         return models().map(all -> all.stream()

@@ -150,29 +150,24 @@ public final class ModelRouter {
                                 : served.size() == 1 ? "served is " + there : "served are " + there));
     }
 
-    /** Lists the cluster's models, the own one first. */
-    public Future<List<ModelCard>> all() {
-        return withOwn(doors.models());
-    }
-
-    /** The same for a request; another coordinator is told of the own model only. */
+    /** Lists the cluster's models, the own one first. Another coordinator is told of the own model only. */
     public Future<List<ModelCard>> all(RoutingContext request) {
-        return withOwn(others(request));
+        return others(request).compose(served -> swarm().map(state -> merged(state, served)));
     }
 
-    private Future<List<ModelCard>> withOwn(Future<List<Doors.Served>> others) {
-        return others.compose(served -> swarm().map(state -> {
-            var all = new LinkedHashMap<String, ModelCard>();
-            Stream.concat(
-                            Stream.ofNullable(ModelCard.of(state)),
-                            served.stream().map(Doors.Served::card))
-                    .forEach(card -> all.merge(
-                            card.name(),
-                            card,
-                            (first, next) ->
-                                    new ModelCard(first.name(), first.ready() || next.ready(), first.facts())));
-            return List.copyOf(all.values());
-        }));
+    /** Lists them as last heard of, without waiting for the other coordinators. */
+    public List<ModelCard> lastKnown(Local.SwarmState state) {
+        return merged(state, doors.lastKnown());
+    }
+
+    private static List<ModelCard> merged(Local.SwarmState state, List<Doors.Served> served) {
+        var all = new LinkedHashMap<String, ModelCard>();
+        Stream.concat(Stream.ofNullable(ModelCard.of(state)), served.stream().map(Doors.Served::card))
+                .forEach(card -> all.merge(
+                        card.name(),
+                        card,
+                        (first, next) -> new ModelCard(first.name(), first.ready() || next.ready(), first.facts())));
+        return List.copyOf(all.values());
     }
 
     private Future<List<Doors.Served>> others(RoutingContext request) {
