@@ -78,7 +78,7 @@ public record GenerationRequest(
         if (!isGiven(value)) {
             return otherwise;
         }
-        if (!value.isIntegralNumber() || value.asDouble(0) < -1) {
+        if (!value.canConvertToExactIntegral() || value.asDouble(0) < -1) {
             throw ApiException.wrong(
                     name, name + " is " + kind(value) + ", it must be a count of tokens, or -1 for no limit");
         }

@@ -150,7 +150,7 @@ final class SamplingFields {
     /** Without a seed, or with llama.cpp's -1, each request draws its own. */
     private static long seed(ObjectNode body) {
         JsonNode seed = body.path("seed");
-        if (isGiven(seed) && (!seed.isIntegralNumber() || !seed.canConvertToLong())) {
+        if (isGiven(seed) && (!seed.canConvertToExactIntegral() || !seed.canConvertToLong())) {
             throw ApiException.wrong("seed", "seed is " + kind(seed) + ", it must be a whole number of 64 bits");
         }
         long given = isGiven(seed) ? seed.asLong() : -1;

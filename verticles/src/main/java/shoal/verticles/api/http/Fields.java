@@ -25,7 +25,10 @@ public final class Fields {
         if (!isGiven(value)) {
             return otherwise;
         }
-        if (!value.isIntegralNumber() || !value.canConvertToInt() || value.asInt() < min || value.asInt() > max) {
+        if (!value.canConvertToExactIntegral()
+                || !value.canConvertToInt()
+                || value.asInt() < min
+                || value.asInt() > max) {
             throw ApiException.wrong(
                     name,
                     name + " is " + kind(value) + ", allowed "

@@ -28,7 +28,7 @@ final class CompletionRequestTest {
     @Test
     void everyStepOfSamplingCanBeAskedFor() {
         String all = """
-                ,"temperature":0.5,"top_k":40,"top_p":0.9,"min_p":0.05,"typical_p":0.8,
+                ,"temperature":0.5,"top_k":40.0,"top_p":0.9,"min_p":0.05,"typical_p":0.8,
                 "repeat_last_n":-1,"repeat_penalty":1.5,"frequency_penalty":0.25,"presence_penalty":-1,
                 "dry_multiplier":0.8,"dry_base":2,"dry_allowed_length":3,"dry_penalty_last_n":100,
                 "dry_sequence_breakers":["\\n","."],"xtc_probability":0.5,"xtc_threshold":0.2,
