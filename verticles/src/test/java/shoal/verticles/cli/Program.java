@@ -88,6 +88,11 @@ final class Program implements AutoCloseable {
 
     /** Starts any command. A name that was used before gets the same folder. */
     Running start(String name, String... arguments) {
+        return launch(name, command(arguments));
+    }
+
+    /** The words that start the jar with these arguments. */
+    static List<String> command(String... arguments) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         boolean byVectors = List.of(arguments).contains("compute.kernels=vector") || !DemoCommand.computesNatively();
@@ -97,7 +102,7 @@ final class Program implements AutoCloseable {
                         : Relaunch.shortLivedFlags(JAR));
         command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true", "-cp", JAR.toString(), Relaunch.class.getName()));
         command.addAll(List.of(arguments));
-        return launch(name, command);
+        return command;
     }
 
     /** Starts a command as a user would, {@code java -jar shoal.jar …}, without any flag. */
