@@ -174,7 +174,7 @@ final class Streams implements AutoCloseable {
         return text(whole) + text(rest(id, last.substring("id: ".length())));
     }
 
-    /** Returns the lines of a streamed chat completion, and drops the connection after the limit. */
+    /** Returns the lines of a chat completion, and drops the connection after the limit. */
     List<String> chat(String body, int limit) throws IOException, InterruptedException {
         HttpRequest request = HttpRequest.newBuilder(URI.create(base + "/chat/completions"))
                 .timeout(BOUND)

@@ -59,10 +59,10 @@ public final class ChatFormat {
         String markup =
                 form.markers().flatMap(marker -> marker.spellings().stream()).collect(Collectors.joining("\n"));
         Map<Integer, String> markerTokens = new HashMap<>();
-        for (int id : tokenizer.encode(markup, false, true)) {
-            String text = text(tokenizer, id);
-            if (tokenizer.bytes(id, false).length == 0
-                    && !text.isEmpty()
+        for (int id : tokenizer.encode(markup.replaceAll("\\p{Co}", " "), false, true)) {
+            String text = id < 0 ? "" : text(tokenizer, id); // A vocabulary may have no token for a character.
+            if (!text.isEmpty()
+                    && tokenizer.bytes(id, false).length == 0
                     && markup.contains(text)
                     && !tokenizer.endOfGeneration().contains(id)) {
                 markerTokens.put(id, text);
@@ -153,8 +153,8 @@ public final class ChatFormat {
         if (callable.isEmpty() && !dialect.form.thinks() && from == Continuation.NONE) {
             return JsonSchemaGrammar.gbnf(responseSchema);
         }
-        return new ReplyGrammar(dialect.form, dialect.markerTokens)
-                .gbnf(start(dialect.form, prompt, from), callable, choice, responseSchema);
+        return new ReplyGrammar(dialect.form, dialect.markerTokens, callable, choice, responseSchema)
+                .gbnf(start(dialect.form, prompt, from));
     }
 
     /** @param grammar under which the reply is sampled, or the empty string */

@@ -20,35 +20,39 @@ final class ReplyGrammar {
             Schema.of(Map.of("type", "object")).cases();
     private final ReplyForm form;
     private final MarkerGrammar markers;
+    private final List<Tool> tools;
+    private final ToolChoice choice;
+    private final @Nullable Object responseSchema;
 
-    ReplyGrammar(ReplyForm form, Map<Integer, String> markerTokens) {
+    /** @param responseSchema what the text must be if there is no call; null for any text */
+    ReplyGrammar(
+            ReplyForm form,
+            Map<Integer, String> markerTokens,
+            List<Tool> tools,
+            ToolChoice choice,
+            @Nullable Object responseSchema) {
+        this.tools = tools;
+        this.choice = choice;
+        this.responseSchema = responseSchema;
         this.form = form;
         markers = new MarkerGrammar(rules, markerTokens);
     }
 
-    /** @param responseSchema what the text must be if there is no call; null for any text */
-    String gbnf(ReplyStart start, List<Tool> tools, ToolChoice choice, @Nullable Object responseSchema) {
+    String gbnf(ReplyStart start) {
         List<String> options = new ArrayList<>();
         String open = markers.gap()
                 + (form.textOpen().exists() && start != ReplyStart.IN_TEXT ? " " + markers.of(form.textOpen()) : "");
         String close = form.textClose().exists() ? markers.of(form.textClose()) + "?" : "";
         if (!tools.isEmpty()) {
-            options.add(markers.gap() + " " + calls(form.calls().first(), tools, choice) + " " + close);
+            options.add(markers.gap() + " " + calls(form.calls().first()) + " " + close);
         }
         if (choice.mode() != ToolChoice.Mode.REQUIRED) {
             if (responseSchema != null) {
                 options.add(String.join(" ", open, rules.json(Schema.of(responseSchema)), close));
             } else {
                 Marker call = form.calls().afterText();
-                options.add(String.join(
-                        " ",
-                        open,
-                        rules.textWithout(call.signs()),
-                        close,
-                        "(",
-                        calls(call, tools, choice),
-                        close,
-                        ")?"));
+                options.add(
+                        String.join(" ", open, rules.textWithout(call.signs()), close, "(", calls(call), close, ")?"));
             }
         }
         return rules.gbnf(thought(start) + " " + rules.anyOf(options));
@@ -74,20 +78,16 @@ final class ReplyGrammar {
         };
     }
 
-    private String calls(Marker first, List<Tool> tools, ToolChoice choice) {
+    private String calls(Marker first) {
         CallForm calls = form.calls();
         boolean several =
                 choice.parallel() && choice.name() == null && calls.next().exists();
         return String.join(
-                " ",
-                call(first, tools, choice),
-                several ? call(calls.next(), tools, choice) + "*" : "",
-                markers.of(calls.last()),
-                "\"\\n\"{0,2}");
+                " ", call(first), several ? call(calls.next()) + "*" : "", markers.of(calls.last()), "\"\\n\"{0,2}");
     }
 
     /** The text before the name is matched once for all tools, so that free text costs the same with forty tools as with one. */
-    private String call(Marker head, List<Tool> tools, ToolChoice choice) {
+    private String call(Marker head) {
         Map<String, List<String>> afterName = head.spellings().stream()
                 .collect(Collectors.groupingBy(
                         each -> Markup.before(each, Marker.NAME),
@@ -98,18 +98,25 @@ final class ReplyGrammar {
             List<String> named = new ArrayList<>();
             for (Tool tool : tools) {
                 String name = GrammarBuilder.literal(tool.name());
-                named.add(name + " " + markers.of(new Marker(after), name) + " " + arguments(tool, choice));
+                named.add(name + " " + markers.of(new Marker(after), name) + " " + arguments(tool));
             }
             options.add(markers.of(before, "") + " " + rules.anyOf(named));
         });
         return rules.rule(rules.anyOf(options) + " " + markers.of(form.calls().tail()));
     }
 
-    private String arguments(Tool tool, ToolChoice choice) {
+    /** A model that would like to write arguments fills an empty object with white space, if it may. */
+    private String jsonObject(Schema object) {
+        return object.properties().isEmpty() && object.otherProperties().cases().isEmpty()
+                ? "\"{}\""
+                : rules.json(object);
+    }
+
+    private String arguments(Tool tool) {
         PairForm pairs = form.calls().pairs();
         Function<Schema, String> object =
-                pairs == null ? rules::json : new PairGrammar(rules, markers, form.calls(), pairs)::arguments;
-        boolean bySchema = tool.strict() || choice.mode() == ToolChoice.Mode.REQUIRED;
+                pairs == null ? this::jsonObject : new PairGrammar(rules, markers, form.calls(), pairs)::arguments;
+        boolean bySchema = tool.strict() || responseSchema != null || choice.mode() == ToolChoice.Mode.REQUIRED;
         return rules.rule(
                 tool,
                 () -> (bySchema ? tool.arguments() : anyArguments)

@@ -150,8 +150,7 @@ class ChatFormatTest {
         assertEquals(
                 List.of("f", "json", "text", "text+f", "two"),
                 allowed(List.of(tool("f", PARAMETERS, true)), ToolChoice.AUTO, null));
-        assertEquals(
-                List.of("f", "g", "json", "two", "wrong"), allowed(TOOLS, ToolChoice.AUTO, Map.of("type", "array")));
+        assertEquals(List.of("f", "g", "json", "two"), allowed(TOOLS, ToolChoice.AUTO, Map.of("type", "array")));
         assertEquals(
                 List.of("json"),
                 allowed(TOOLS, new ToolChoice(ToolChoice.Mode.NONE, null, true), Map.of("type", "array")));
