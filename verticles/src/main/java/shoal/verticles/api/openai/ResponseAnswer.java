@@ -107,7 +107,9 @@ final class ResponseAnswer implements Answer {
                 .put("input_tokens", prompt)
                 .put("output_tokens", ended.tokens())
                 .put("total_tokens", prompt + ended.tokens());
-        usage.putObject("input_tokens_details").put("cached_tokens", ended.cachedTokens());
+        usage.putObject("input_tokens_details")
+                .put("cached_tokens", ended.cachedTokens())
+                .put("cache_write_tokens", 0);
         usage.putObject("output_tokens_details").put("reasoning_tokens", reasoningTokens);
         request.remember(source.id(), output);
         source.send(event(status).set("response", response));
