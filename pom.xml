@@ -36,14 +36,17 @@
     <bouncycastle.version>1.86</bouncycastle.version>
     <hazelcast.version>5.6.0</hazelcast.version>
     <jackson.version>3.1.5</jackson.version>
+    <jackson2.version>2.21.8</jackson2.version>
     <jmh.version>1.37</jmh.version>
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
+    <langchain4j.version>1.24.0</langchain4j.version>
     <micrometer.version>1.17.2</micrometer.version>
     <logback.version>1.6.6</logback.version>
     <marked.version>18.1.3</marked.version>
     <netty.version>4.2.20.Final</netty.version>
+    <openai-java.version>4.111.0</openai-java.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <slf4j.version>2.0.20</slf4j.version>
@@ -135,6 +138,40 @@
         <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-core</artifactId>
         <version>${jackson.version}</version>
+      </dependency>
+      <!-- For tests. The exclusions keep them from choosing the version of Jackson 2 that goes into shoal.jar. -->
+      <dependency>
+        <groupId>com.openai</groupId>
+        <artifactId>openai-java</artifactId>
+        <version>${openai-java.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.fasterxml.jackson.core</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>dev.langchain4j</groupId>
+        <artifactId>langchain4j-open-ai</artifactId>
+        <version>${langchain4j.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.fasterxml.jackson.core</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.fasterxml.jackson.core</groupId>
+        <artifactId>jackson-databind</artifactId>
+        <version>${jackson2.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.fasterxml.jackson.core</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>com.networknt</groupId>

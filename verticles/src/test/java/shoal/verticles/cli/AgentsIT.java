@@ -1,0 +1,189 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/** Published coding agents, unmodified, read a file and copy it by two tool calls. They have the settings of docs/CLIENTS.md. */
+@Tag("slow")
+final class AgentsIT {
+    private static final Path SOURCES = ClientPrograms.SOURCES.resolve("agents");
+    private static final String TASK = "Read note.txt, then copy it to copy.txt.";
+
+    @TempDir
+    private static Path directory;
+
+    private static Program program;
+    private static Program.Running node;
+    private static Path executables;
+    private static String url;
+
+    /** Stands as the agents' proxy and serves nothing, so that their own traffic stays on this machine. */
+    private static HttpServer deadEnd;
+
+    @TempDir
+    private Path home;
+
+    @BeforeAll
+    static void serve() throws Exception {
+        program = new Program(directory);
+        deadEnd = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        deadEnd.start();
+        executables = ClientPrograms.installNpm(SOURCES);
+        Path seeds = ScriptedModel.writeInto(directory.resolve("seeds"));
+        String bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
+                .awaitReady()
+                .toString();
+        var coordinator = program.role(
+                "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=2");
+        for (int i = 0; i < 2; i++) {
+            node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
+        }
+        coordinator.awaitEvent("swarm_ready");
+        url = coordinator.awaitEvent("ready").path("api").asString().replace("/v1", "");
+    }
+
+    @AfterAll
+    static void end() {
+        deadEnd.stop(0);
+        program.close();
+    }
+
+    @Test
+    void opencode() throws Exception {
+        var variables = Map.of(
+                "SHOAL_URL",
+                url,
+                "OPENCODE_CONFIG",
+                SOURCES.resolve("opencode.json").toString(),
+                "OPENCODE_DISABLE_MODELS_FETCH",
+                "1",
+                "OPENCODE_DISABLE_DEFAULT_PLUGINS",
+                "1",
+                "npm_config_offline",
+                "true");
+        assertCached("read", finishTask(variables, "opencode", "run", "--format", "json", TASK));
+    }
+
+    /** Codex's retries are off, so only the swarm can save the turn. */
+    @Test
+    void codexWhileANodeIsKilled() throws Exception {
+        Files.writeString(Files.createDirectories(home.resolve(".codex")).resolve("config.toml"), """
+                model = "default"
+                model_provider = "shoal"
+                model_context_window = 65536
+                check_for_update_on_startup = false
+                analytics.enabled = false
+                features.plugins = false
+
+                [model_providers.shoal]
+                name = "Shoal"
+                base_url = "%s/v1"
+                request_max_retries = 0
+                stream_max_retries = 0
+                """.formatted(url));
+        try (var swarm = new Streams(url + "/v1", 1);
+                var background = Executors.newSingleThreadExecutor()) {
+            var killed = background.submit(() -> {
+                JsonNode busy =
+                        swarm.awaitSwarm(state -> state.path("generations").asInt() > 0);
+                node.kill();
+                return busy;
+            });
+            assertCached(
+                    "cached_input_tokens",
+                    finishTask(
+                            Map.of(),
+                            "codex",
+                            "exec",
+                            "--json",
+                            "--skip-git-repo-check",
+                            "--sandbox",
+                            "workspace-write",
+                            TASK));
+            assertEquals(2, Streams.in(killed.get(), "serving").size(), killed.get()::toString);
+        }
+    }
+
+    @Test
+    void claudeCode() throws Exception {
+        var variables = Map.of(
+                "ANTHROPIC_BASE_URL",
+                url,
+                "ANTHROPIC_AUTH_TOKEN",
+                "unused",
+                "ANTHROPIC_MODEL",
+                "default",
+                "ANTHROPIC_DEFAULT_HAIKU_MODEL",
+                "default",
+                "CLAUDE_CODE_MAX_CONTEXT_TOKENS",
+                "65536",
+                "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC",
+                "1");
+        assertCached(
+                "cache_read_input_tokens",
+                finishTask(variables, "claude", "-p", TASK, "--output-format", "json", "--allowedTools", "Bash"));
+    }
+
+    @Test
+    void qwenCode() throws Exception {
+        Files.writeString(Files.createDirectories(home.resolve(".qwen")).resolve("settings.json"), """
+                {"privacy": {"usageStatisticsEnabled": false}, "general": {"enableAutoUpdate": false}}""");
+        var variables = Map.of("OPENAI_BASE_URL", url + "/v1", "OPENAI_API_KEY", "unused", "OPENAI_MODEL", "default");
+        assertCached(
+                "cache_read_input_tokens",
+                finishTask(
+                        variables,
+                        "qwen",
+                        TASK,
+                        "--auth-type",
+                        "openai",
+                        "--output-format",
+                        "json",
+                        "--approval-mode",
+                        "auto-edit",
+                        "--allowed-tools",
+                        "run_shell_command"));
+    }
+
+    private String finishTask(Map<String, String> settings, String agent, String... arguments) throws Exception {
+        Path project = Files.createDirectories(home.resolve("project"));
+        Files.writeString(project.resolve("note.txt"), ScriptedModel.NOTE);
+        Map<String, String> variables = new HashMap<>(settings);
+        if (!agent.equals("qwen")) { // Qwen Code ignores NO_PROXY.
+            variables.put(
+                    "HTTPS_PROXY", "http://127.0.0.1:" + deadEnd.getAddress().getPort());
+            variables.put("NO_PROXY", "127.0.0.1");
+        }
+        List<String> command = Stream.concat(
+                        Stream.of(executables.resolve(agent).toString()), Stream.of(arguments))
+                .toList();
+
+        String output = ClientPrograms.run(home, project, variables, command);
+        assertTrue(output.contains(ScriptedModel.DONE), output);
+        assertEquals(ScriptedModel.NOTE, Files.readString(project.resolve("copy.txt")));
+        return output;
+    }
+
+    /** The agent's own report must count thousands of cached tokens, which is its system prompt. */
+    private static void assertCached(String field, String output) {
+        assertTrue(Pattern.compile("\"" + field + "\": ?\\d{4}").matcher(output).find(), output);
+    }
+}
