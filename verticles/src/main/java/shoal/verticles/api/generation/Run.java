@@ -40,6 +40,7 @@ final class Run {
     private @Nullable Answer answer;
     private @Nullable KeepAlive keepAlive;
     private int endedChoices;
+    private boolean lacksNodes;
     private boolean over;
 
     Run(
@@ -145,6 +146,9 @@ final class Run {
     }
 
     private void idle() {
+        if (lacksNodes) {
+            return; // This wait may never end, so the client's own timeout decides.
+        }
         if (streamed) {
             log.comment("keep-alive");
             Objects.requireNonNull(answer).idle();
@@ -154,7 +158,8 @@ final class Run {
     }
 
     void waits(String reason) {
-        if (!reason.isEmpty()) {
+        lacksNodes = !reason.isEmpty();
+        if (lacksNodes) {
             log.comment(reason);
         }
     }
