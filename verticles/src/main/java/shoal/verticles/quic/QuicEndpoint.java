@@ -437,6 +437,8 @@ public final class QuicEndpoint {
     /** Reads the stream's kind, one byte for all kinds there are, and hands the rest on. */
     private void openedByPeer(
             QuicConnection connection, NodeId id, QuicStream stream, @Nullable PeerConnection[] holder, long timer) {
+        // A peer may withdraw a stream before its first byte is read, which is no error here.
+        stream.exceptionHandler(failure -> LOG.debug("a new stream of {}: {}", id.toShortHex(), failure.toString()));
         stream.handler(first -> {
             StreamKind kind;
             try {
