@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -19,6 +19,9 @@ const otherSite = createServer((_, response) => response.end()).listen(0, "127.0
 await once(otherSite, "listening");
 const otherPort = /** @type {import("node:net").AddressInfo} */ (otherSite.address()).port;
 
+// The second model is the bundled one without its chat template.
+const stories = readFileSync(`${repository}/verticles/src/main/resources/models/stories-q8_0.gguf`, "latin1");
+writeFileSync("stories.gguf", stories.replace("chat_template", "hidden_string"), "latin1");
 writeFileSync("key", KEY);
 cpSync(`${repository}/config`, "config", { recursive: true });
 const settings = [
@@ -31,13 +34,7 @@ const settings = [
   "compute.threads=1",
   "compute.device=cpu",
 ];
-const up = shoal(
-  "up",
-  model,
-  `${repository}/verticles/src/main/resources/models/stories-q8_0.gguf`,
-  "--port=0",
-  ...settings.map((each) => `--set=${each}`),
-);
+const up = shoal("up", model, "stories.gguf", "--port=0", ...settings.map((each) => `--set=${each}`));
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 const address = await pageAddress(up);
 const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
