@@ -1,6 +1,9 @@
 package shoal.verticles.cli;
 
+import ch.qos.logback.classic.LoggerContext;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,11 +11,13 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.wire.Role;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.LocalSwarm;
@@ -45,11 +50,7 @@ final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        var checked = new ProfileReader();
-        apply(checked);
-        if (!checked.read().api().enabled()) {
-            throw new ProfileException("up needs api.enabled. Leave that key out.");
-        }
+        checkApi();
         var files = new ArrayList<Path>();
         for (String name : names) {
             files.add(Models.resolve(name));
@@ -59,29 +60,59 @@ final class UpCommand implements Callable<Integer> {
         }
         for (String signal : List.of("INT", "TERM")) {
             Signals.on(signal, () -> {
-                Main.logLevel("off"); // Each role would report the end of the others as a loss.
+                silenceLog();
                 Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
             });
         }
         try (SeedLinks seeds = SeedLinks.create(store, files);
                 var swarm = new LocalSwarm(store, "shoal " + ShoalCommand.Version.number())) {
-            System.out.println("starting …");
-            List<RoleProcess> coordinators = start(swarm, seeds);
-            String api = Objects.requireNonNull(coordinators.getFirst().api());
-            String page = api.substring(0, api.lastIndexOf('/'));
-            System.out.printf(
-                    Locale.ROOT,
-                    "%n  chat in a browser      %s%n  OpenAI's clients       %s%n  Anthropic's, Ollama's  %s%n%n",
-                    page,
-                    api,
-                    page);
-            for (RoleProcess coordinator : coordinators) {
-                System.out.println("ready: " + Main.printable(swarm.awaitServing(coordinator)));
+            try {
+                serve(swarm, seeds);
+            } finally {
+                silenceLog();
             }
-            System.out.println("More nodes can join with --bootstrap " + swarm.bootstrap() + ". Ctrl-C ends it.");
-            swarm.awaitFailure();
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    /** Refuses wrong settings before a model is downloaded. */
+    private void checkApi() {
+        var reader = new ProfileReader();
+        apply(reader);
+        Profile.Api api = reader.read().api();
+        if (!api.enabled()) {
+            throw new ProfileException("up needs api.enabled. Leave that key out.");
+        }
+        api.allowedOrigins();
+        try {
+            new ServerSocket(api.port(), 1, InetAddress.getByName(api.host())).close();
+        } catch (IOException taken) {
+            throw new ProfileException("TCP " + api.host() + ":" + api.port() + " cannot be used: " + taken.getMessage()
+                    + ". Choose another with --port N, 0 for any free one.");
+        }
+    }
+
+    /** Each role would report the end of the others as a loss. */
+    private static void silenceLog() {
+        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
+    }
+
+    private void serve(LocalSwarm swarm, SeedLinks seeds) throws IOException, InterruptedException {
+        System.out.println("starting …");
+        List<RoleProcess> coordinators = start(swarm, seeds);
+        String api = Objects.requireNonNull(coordinators.getFirst().api());
+        String page = api.substring(0, api.lastIndexOf('/'));
+        System.out.printf(
+                Locale.ROOT,
+                "%n  chat in a browser      %s%n  OpenAI's clients       %s%n  Anthropic's, Ollama's  %s%n%n",
+                page,
+                api,
+                page);
+        for (RoleProcess coordinator : coordinators) {
+            System.out.println("ready: " + Main.printable(swarm.awaitServing(coordinator)));
+        }
+        System.out.println("More nodes can join with --bootstrap " + swarm.bootstrap() + ". Ctrl-C ends it.");
+        swarm.awaitFailure();
     }
 
     private List<RoleProcess> start(LocalSwarm swarm, SeedLinks seeds) throws IOException, InterruptedException {

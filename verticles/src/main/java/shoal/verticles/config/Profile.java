@@ -7,8 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
@@ -188,6 +190,24 @@ public record Profile(
             List<String> origins) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
+        }
+
+        /** @throws ProfileException for an entry that is no origin */
+        public Set<String> allowedOrigins() {
+            return origins.stream().map(Api::origin).collect(Collectors.toSet());
+        }
+
+        /** Reduces an address, as people copy it from a browser, to what the browser sends as Origin. */
+        private static String origin(String address) {
+            String origin = address.strip()
+                    .toLowerCase(Locale.ROOT)
+                    .replaceFirst("(://[^/?#]*).*", "$1")
+                    .replaceFirst("^(http://.*):80$|^(https://.*):443$", "$1$2");
+            if (!origin.matches("\\*|[a-z][a-z0-9+.-]*://[^*\\s]+")) {
+                throw new ProfileException("api.origins has '" + address
+                        + "', which is no origin. Write it like http://localhost:5173, or * for every page.");
+            }
+            return origin;
         }
     }
 

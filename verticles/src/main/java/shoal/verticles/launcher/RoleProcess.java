@@ -386,7 +386,10 @@ public final class RoleProcess {
             }
             return key;
         } catch (IOException unreadable) {
-            throw new ProfileException("api.keyFile " + file + " cannot be read: " + unreadable.getMessage());
+            throw new ProfileException("api.keyFile " + file
+                    + (Files.exists(Path.of(file))
+                            ? " cannot be read: " + unreadable.getMessage()
+                            : " does not exist. Make it with: head -c 32 /dev/urandom | base64 > FILE"));
         }
     }
 

@@ -6,15 +6,12 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Profile;
-import shoal.verticles.config.ProfileException;
 
 /** Decides who may ask: by the Host header, by a web page's origin, and by the key. */
 public final class Access {
@@ -30,21 +27,8 @@ public final class Access {
     /** @param key null if anybody who reaches the port may ask */
     public Access(Profile.Api settings, @Nullable String key) {
         loopback = settings.isLoopback();
-        origins = settings.origins().stream().map(Access::origin).collect(Collectors.toSet());
+        origins = settings.allowedOrigins();
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
-    }
-
-    /** Reduces an address, as people copy it from a browser, to what the browser sends as Origin. */
-    private static String origin(String address) {
-        String origin = address.strip()
-                .toLowerCase(Locale.ROOT)
-                .replaceFirst("(://[^/?#]*).*", "$1")
-                .replaceFirst("^(http://.*):80$|^(https://.*):443$", "$1$2");
-        if (!origin.matches("\\*|[a-z][a-z0-9+.-]*://[^*\\s]+")) {
-            throw new ProfileException("api.origins has '" + address
-                    + "', which is no origin. Write it like http://localhost:5173, or * for every page.");
-        }
-        return origin;
     }
 
     /** Any web page can point its own host name at loopback (DNS rebinding), but it cannot choose the Host header. */
