@@ -12,12 +12,14 @@ const SOURCES = { rendezvous: "rendezvous", peers: "peers", http: "web", local: 
 /** @type {Map<string, string>} A node keeps its colour when others come and go. */
 const hues = new Map();
 
+const panel = byId("swarm", HTMLElement);
+panel.tabIndex = 0; // It holds no control, and must still scroll by keyboard.
+
 /** @param {string} id */
 const hue = (id) => hues.get(id) ?? "none";
 
 /** @param {Swarm | undefined} swarm */
 export function showSwarm(swarm) {
-  const panel = byId("swarm", HTMLElement);
   panel.classList.toggle("stale", !swarm);
   panel.classList.toggle("flowing", Boolean(swarm?.generations));
   byId("rate", HTMLElement).textContent = rounded(swarm?.tokens_per_second ?? 0);
@@ -77,19 +79,27 @@ function card({ id, role, state, layers, host, cores, kernels }, swarm) {
         busy && `${Math.round(100 * busy)} % busy`,
       ),
     ),
-    ...swarm.transfers.filter(({ node }) => node === id).map(transfer),
   );
+  const transfers = swarm.transfers.filter(({ node }) => node === id);
+  if (transfers.length) made.append(progress(transfers));
   return made;
 }
 
-/** @param {Transfer} progress */
-function transfer({ verified_bytes: verified, size, seconds_left: left, sources }) {
-  const shares = Object.entries(sources).filter(([, count]) => count > 0);
-  const total = shares.reduce((sum, [, count]) => sum + count, 0);
+/** @param {Transfer[]} transfers of one node */
+function progress(transfers) {
+  /** @param {(transfer: Transfer) => number} part */
+  const ofAll = (part) => transfers.reduce((sum, transfer) => sum + part(transfer), 0);
+  const verified = ofAll((each) => each.verified_bytes);
+  const size = ofAll((each) => each.size);
+  const left = Math.max(...transfers.map((each) => each.seconds_left ?? 0));
+  const shares = Object.keys(SOURCES)
+    .map((source) => ({ source, count: ofAll((each) => each.sources[source] ?? 0) }))
+    .filter(({ count }) => count > 0);
+  const total = shares.reduce((sum, { count }) => sum + count, 0);
   // An older node does not tell its sources, which leaves the grey bar underneath.
   const parts = [{ hue: "none", from: 0, size: verified }];
   let from = 0;
-  for (const [source, count] of shares) {
+  for (const { source, count } of shares) {
     const share = (verified * count) / total;
     parts.push({ hue: source, from, size: share });
     from += share;
@@ -98,8 +108,8 @@ function transfer({ verified_bytes: verified, size, seconds_left: left, sources 
     verified < size
       ? dotted(`fetching ${bytes(verified)} of ${bytes(size)}`, left && `${left} s left`)
       : `fetched ${bytes(size)}`;
-  const legend = shares.map(([source, count]) =>
-    element("span", { class: "dot", "data-hue": source }, `${SOURCES[source] ?? source} ${bytes(count)}`),
+  const legend = shares.map(({ source, count }) =>
+    element("span", { class: "dot", "data-hue": source }, `${SOURCES[source]} ${bytes(count)}`),
   );
   return element(
     "div",
