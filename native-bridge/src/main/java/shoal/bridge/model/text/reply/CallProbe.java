@@ -64,6 +64,11 @@ final class CallProbe {
         if (!first.text().contains(NAME)) {
             return Optional.empty();
         }
+        if (first.text().startsWith("{")) {
+            // Llama 3 writes a bare object in several ways, and no tag tells the grammar that a call begins.
+            first = first.or(text -> "{\"type\": \"function\", " + text.substring(1))
+                    .or(text -> text.replace(" ", ""));
+        }
         String end = turns.closing(after(single, arguments));
         String[] parts = render(List.of(ARGUMENTS, ARGUMENTS)).split(Pattern.quote(arguments), -1);
         if (parts.length != 3 || !parts[1].contains(NAME)) {

@@ -107,7 +107,9 @@ final class ReplyGrammar {
 
     /** A model that would like to write arguments fills an empty object with white space, if it may. */
     private String jsonObject(Schema object) {
-        return object.properties().isEmpty() && object.otherProperties().cases().isEmpty()
+        return object.hasOnly("properties", "required", "additionalProperties")
+                        && object.properties().isEmpty()
+                        && object.otherProperties().cases().isEmpty()
                 ? "\"{}\""
                 : rules.json(object);
     }

@@ -156,6 +156,16 @@ class ChatFormatTest {
                 allowed(TOOLS, new ToolChoice(ToolChoice.Mode.NONE, null, true), Map.of("type", "array")));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"{'name': 'f', ", "{'name':'f',", "{'type': 'function', 'name': 'f', "})
+    void aStrictCallWithoutATagKeepsToItsSchema(String head) {
+        Family family = Family.published("meta-llama-Llama-3.1-8B-Instruct");
+        String gbnf = family.format()
+                .grammar(List.of(), Continuation.NONE, List.of(tool("f", PARAMETERS, true)), ToolChoice.AUTO, null);
+        assertTrue(family.accepts(gbnf, (head + "'parameters':{'s':'a'}}").replace('\'', '"')));
+        assertFalse(family.accepts(gbnf, (head + "'parameters':{'s':1}}").replace('\'', '"')));
+    }
+
     @Test
     void onlyAStrictToolIsRefusedForItsSchema() {
         Object schema =
