@@ -170,9 +170,9 @@ final class Members {
         return node != null && isAble(node) && !watch.isLost(id) && watch.availability(id) == Availability.WORKING;
     }
 
-    /** From now on, only nodes that can compute this model take work. */
-    void requireFor(Model model) {
-        needsEmbeddings = model.embedder() != null;
+    /** From now on, only nodes that compute embedding models take work. */
+    void requireEmbeddings() {
+        needsEmbeddings = true;
     }
 
     private boolean isAble(Result.Capabilities node) {

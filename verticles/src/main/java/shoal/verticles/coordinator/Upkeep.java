@@ -392,7 +392,9 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         waitingFor = "the model's vocabulary file";
         return finder.find().map(known -> {
             waitingFor = needed + " node(s) to join";
-            members.requireFor(known);
+            if (known.embedder() != null) {
+                members.requireEmbeddings();
+            }
             return holdings.begin(known);
         });
     }
