@@ -31,10 +31,14 @@ final class PublishedModels {
 
     private PublishedModels() {}
 
-    /** Downloads and converts SmolLM2 in this process, where no bound on a command's time applies. */
     static void requireSmol() throws IOException {
+        require(SMOL);
+    }
+
+    /** Downloads and converts a model in this process, where no bound on a command's time applies. */
+    static void require(String name) throws IOException {
         try {
-            Models.resolve(SMOL);
+            Models.resolve(name);
         } catch (IOException failure) {
             // A mirror that does not carry the model refuses with a status.
             assumeTrue(
