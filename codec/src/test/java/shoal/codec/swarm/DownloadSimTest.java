@@ -9,6 +9,7 @@ import static shoal.codec.swarm.world.SwarmWorld.SECOND;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -129,6 +130,7 @@ class DownloadSimTest {
 
     @ParameterizedTest
     @SeedSource(1)
+    @Tag("slow")
     void thirtyColdNodesCostTheOriginLittleMoreThanOneCopy(long seed) {
         superSeeds(30, SourceClass.ORIGIN, 24 * MIB, seed);
     }

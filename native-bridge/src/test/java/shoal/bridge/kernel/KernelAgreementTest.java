@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -114,9 +115,14 @@ class KernelAgreementTest {
                         .toList());
     }
 
+    /** A width beyond the processor's would only repeat the widest one. */
+    static IntStream vectorBytes() {
+        return IntStream.of(16, 32, 64).filter(bytes -> bytes == 16 || 8 * bytes <= VectorOperations.vectorBits());
+    }
+
     /** Other vector widths need another JVM: this one's width is fixed. */
     @ParameterizedTest
-    @ValueSource(ints = {16, 32, 64})
+    @MethodSource("vectorBytes")
     void agreesAtVectorWidth(int bytes) throws Exception {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

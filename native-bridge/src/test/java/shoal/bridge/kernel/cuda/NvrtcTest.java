@@ -43,7 +43,9 @@ class NvrtcTest {
     @ParameterizedTest
     @EnumSource(names = {"Q8_0", "Q4_K", "Q6_K", "Q5_1", "MXFP4", "F16", "BF16", "F32"})
     void compilesProducts(GgmlType type) {
-        for (int architecture : new int[] {75, 90}) {
+        // Without --full, one quantised type and one of 16 bits stand for the others on the older architecture.
+        boolean both = Boolean.getBoolean("shoal.full") || type == GgmlType.Q4_K || type == GgmlType.BF16;
+        for (int architecture : both ? new int[] {75, 90} : new int[] {90}) {
             String ptx = compiler().ptx(new KernelUnit.Products(type), architecture);
             boolean own = type.blockValues() > 1 && architecture >= 80;
             boolean tensor = type.blockValues() == 1 && type != GgmlType.F32 && architecture >= 80;
