@@ -1,4 +1,5 @@
 """Writes embeddings.json: tiny checkpoints as sentence-transformers saves them, and what it computes with them."""
+
 import json
 import pathlib
 import string
@@ -15,8 +16,21 @@ LONG = "the river runs through the town, " * 9
 TEXTS = ["", "The river", "Café İÉ ΟΣ ≠", "한 漢字 कि", "a\x0bb\x85c\u00add e▁f", "a" * 101 + " [SEP] b", LONG]
 PAIRS = [["river?", "the town"], ["river?", ""], ["river?", LONG], [LONG, "town"], [LONG, LONG], [LONG + "a", LONG]]
 LETTERS = string.ascii_lowercase + "οσς\u1112\u1161\u11abकि"
-PIECES = ["[PAD]", "[UNK]", "[CLS]", "[SEP]", "[MASK]", "the", "river", *",?=漢", *LETTERS, *("##" + c for c in LETTERS)]
-SIZES = dict(hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, max_position_embeddings=96)
+PIECES = [
+    "[PAD]",
+    "[UNK]",
+    "[CLS]",
+    "[SEP]",
+    "[MASK]",
+    "the",
+    "river",
+    *",?=漢",
+    *LETTERS,
+    *("##" + c for c in LETTERS),
+]
+SIZES = dict(
+    hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, max_position_embeddings=96
+)
 
 
 def weights(name, shape):
@@ -38,22 +52,37 @@ def reference(model, tokenizer, pooling):
             whole[1] = type(whole[1])(SIZES["hidden_size"], pooling)
             whole.max_seq_length = 80
             vectors = whole.encode(TEXTS, batch_size=1)
-            cases = [{"text": text, "tokens": tokenizer(text, truncation=True, max_length=80).input_ids,
-                      "start": [round(float(x), 6) for x in vector[:8]]} for text, vector in zip(TEXTS, vectors)]
+            cases = [
+                {
+                    "text": text,
+                    "tokens": tokenizer(text, truncation=True, max_length=80).input_ids,
+                    "start": [round(float(x), 6) for x in vector[:8]],
+                }
+                for text, vector in zip(TEXTS, vectors)
+            ]
         else:
             whole = st.CrossEncoder(folder, activation_fn=torch.nn.Identity())
-            cases = [{"query": q, "document": d, "score": round(float(score), 6)} for (q, d), score in zip(PAIRS, whole.predict(PAIRS))]
+            cases = [
+                {"query": q, "document": d, "score": round(float(score), 6)}
+                for (q, d), score in zip(PAIRS, whole.predict(PAIRS))
+            ]
         saved = pathlib.Path(folder, "saved")
         whole.save(str(saved), create_model_card=False)
-        files = {file.relative_to(saved).as_posix(): json.loads(file.read_text()) for file in sorted(saved.rglob("*.json"))}
+        files = {
+            file.relative_to(saved).as_posix(): json.loads(file.read_text()) for file in sorted(saved.rglob("*.json"))
+        }
     return {"config": files.pop("config.json"), "dtype": "F32", "shapes": shapes, "files": files, "cases": cases}
 
 
 bert = transformers.BertConfig(vocab_size=len(PIECES), num_labels=1, **SIZES)
 qwen = transformers.Qwen3Config(vocab_size=512, num_key_value_heads=2, head_dim=16, **SIZES)
 word_pieces = transformers.BertTokenizer({piece: i for i, piece in enumerate(PIECES)})
-byte_tokens = [token for token in json.loads((HERE / "byte-level.json").read_text())["model"]["vocab"] if len(token) == 1]
-byte_pairs = transformers.Qwen2Tokenizer({token: i for i, token in enumerate(byte_tokens + ["he"])}, [("h", "e")], add_eos_token=True)
+byte_tokens = [
+    token for token in json.loads((HERE / "byte-level.json").read_text())["model"]["vocab"] if len(token) == 1
+]
+byte_pairs = transformers.Qwen2Tokenizer(
+    {token: i for i, token in enumerate(byte_tokens + ["he"])}, [("h", "e")], add_eos_token=True
+)
 entries = {
     "bert-mean": reference(transformers.BertModel(bert), word_pieces, "mean"),
     "bert-cls": reference(transformers.BertModel(bert), word_pieces, "cls"),

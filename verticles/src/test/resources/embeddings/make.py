@@ -1,4 +1,5 @@
 """Writes published.json: what sentence-transformers gives for published models. Needs `pip install sentence-transformers`."""
+
 import base64
 import json
 import pathlib
@@ -25,7 +26,10 @@ def vectors(name):
 
 
 def ranking(name):
-    return [{"index": int(hit["corpus_id"]), "score": round(float(hit["score"]), 5)} for hit in st.CrossEncoder(name).rank(QUERY, TEXTS)]
+    return [
+        {"index": int(hit["corpus_id"]), "score": round(float(hit["score"]), 5)}
+        for hit in st.CrossEncoder(name).rank(QUERY, TEXTS)
+    ]
 
 
 references = {"sentence-transformers": st.__version__, "query": QUERY, "texts": TEXTS}

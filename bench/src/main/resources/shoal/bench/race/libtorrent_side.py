@@ -13,21 +13,32 @@ import libtorrent as lt
 
 def session(encrypted, listen):
     policy = lt.enc_policy.forced if encrypted else lt.enc_policy.disabled
-    return lt.session({
-        "listen_interfaces": listen,
-        "enable_dht": False, "enable_lsd": False, "enable_upnp": False, "enable_natpmp": False,
-        # its own UDP transport is tried first else, and reaches a tenth of TCP on loopback
-        "enable_outgoing_utp": False, "enable_incoming_utp": False,
-        "allow_multiple_connections_per_ip": True,
-        "in_enc_policy": int(policy), "out_enc_policy": int(policy),
-        "allowed_enc_level": int(lt.enc_level.rc4 if encrypted else lt.enc_level.both),
-        "prefer_rc4": encrypted,
-        "alert_mask": 0,
-        # at its best on a fast path: room for what is asked for ahead
-        "max_out_request_queue": 3000, "max_allowed_in_request_queue": 4000, "request_queue_time": 10,
-        "send_buffer_watermark": 16 << 20, "send_buffer_low_watermark": 1 << 20, "send_buffer_watermark_factor": 200,
-        "max_queued_disk_bytes": 64 << 20,
-    })
+    return lt.session(
+        {
+            "listen_interfaces": listen,
+            "enable_dht": False,
+            "enable_lsd": False,
+            "enable_upnp": False,
+            "enable_natpmp": False,
+            # its own UDP transport is tried first else, and reaches a tenth of TCP on loopback
+            "enable_outgoing_utp": False,
+            "enable_incoming_utp": False,
+            "allow_multiple_connections_per_ip": True,
+            "in_enc_policy": int(policy),
+            "out_enc_policy": int(policy),
+            "allowed_enc_level": int(lt.enc_level.rc4 if encrypted else lt.enc_level.both),
+            "prefer_rc4": encrypted,
+            "alert_mask": 0,
+            # at its best on a fast path: room for what is asked for ahead
+            "max_out_request_queue": 3000,
+            "max_allowed_in_request_queue": 4000,
+            "request_queue_time": 10,
+            "send_buffer_watermark": 16 << 20,
+            "send_buffer_low_watermark": 1 << 20,
+            "send_buffer_watermark_factor": 200,
+            "max_queued_disk_bytes": 64 << 20,
+        }
+    )
 
 
 def make(path, torrent, piece_bytes):
@@ -48,7 +59,9 @@ def main():
         path, torrent, piece_bytes, encrypted, port = sys.argv[2:7]
         info = make(path, torrent, int(piece_bytes))
         running = session(encrypted == "yes", "127.0.0.1:" + port)
-        handle = running.add_torrent({"ti": info, "save_path": os.path.dirname(path), "flags": lt.torrent_flags.seed_mode})
+        handle = running.add_torrent(
+            {"ti": info, "save_path": os.path.dirname(path), "flags": lt.torrent_flags.seed_mode}
+        )
         print("ready", info.info_hashes().v2, flush=True)
         ended = []
         signal.signal(signal.SIGTERM, lambda *_: ended.append(True))
