@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.wire.ErrorCode;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.KeepAlive;
@@ -165,9 +164,11 @@ final class Run {
     }
 
     private static ApiException failure(Local.GenerationNews.Broken broken) {
-        return broken.code() == ErrorCode.BUSY
-                ? ApiException.of(429, "rate_limit_exceeded", broken.message())
-                : ApiException.of(502, "server_error", broken.message());
+        return switch (broken.code()) {
+            case BUSY -> ApiException.of(429, "rate_limit_exceeded", broken.message());
+            case UNSUPPORTED -> ApiException.refused(broken.message()); // Clients would repeat a request after a 502.
+            default -> ApiException.of(502, "server_error", broken.message());
+        };
     }
 
     private void heard(int index, Local.GenerationNews news) {
