@@ -150,7 +150,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record Release(Frame.Release release) implements Effect {}
 
         /**
-         * Comes once, before a generation's first token, if there is something to tell.
+         * Comes once, before a generation's first token, if its prompt is scored or {@link #reportingCacheHits} applies.
          *
          * @param cached first tokens of the prompt whose keys and values were reused
          * @param scores of each token of the prompt but the first, if they were asked for
@@ -194,6 +194,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private final HopTimes hops = new HopTimes();
     private State state = State.DOWN;
+    private boolean reportsCacheHits;
     private @Nullable Epoch epoch;
     private int stages;
     private int nextNumber;
@@ -212,6 +213,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         this.settings = settings;
         this.residents = new Residents(settings.maxActive(), settings.maxKept());
         this.batching = new Batching(residents, cost, drafting);
+    }
+
+    /** Asks for {@link Effect.PromptRead} on each hit of the prefix cache. It is off by default, since older callers have no case for it. */
+    public Scheduler reportingCacheHits() {
+        reportsCacheHits = true;
+        return this;
     }
 
     /** Generations that run or wait. */
@@ -585,7 +592,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void take(Sequence sequence, Frame.SampledToken sampled) {
-        if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
+        if (sequence.generated() == 0 && (reportsCacheHits && sequence.cached > 0 || sequence.request.scorePrompt())) {
             news.add(new Effect.PromptRead(sequence.id(), sequence.cached, sequence.scores.all()));
         }
         if (sequence.request.endTokens().contains(sampled.token())) {

@@ -103,7 +103,7 @@ final class ServingWorld {
         this.stages = stages;
         simulation = Simulation.of(seed);
         random = simulation.random("world", 0);
-        scheduler = new Scheduler(7, settings, this::guess);
+        scheduler = new Scheduler(7, settings, this::guess).reportingCacheHits();
         driver = simulation.drive(scheduler, new Scheduler.Input.Tick(), this::carryOut);
         machines = new StageModel[stages];
         busyUntil = new long[stages];

@@ -120,7 +120,7 @@ final class Served {
         this.model = model;
         this.pipeline = pipeline;
         this.troubled = troubled;
-        scheduler = new Scheduler(number, settings, Served::guess);
+        scheduler = new Scheduler(number, settings, Served::guess).reportingCacheHits();
         driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut);
         Embedder embedder = model.embedder();
         embeddings = embedder == null

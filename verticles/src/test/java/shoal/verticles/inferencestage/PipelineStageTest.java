@@ -166,9 +166,10 @@ class PipelineStageTest {
             this.type = type;
             this.stepNanos = stepNanos;
             scheduler = new Scheduler(
-                    7,
-                    new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
-                    (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most));
+                            7,
+                            new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
+                            (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most))
+                    .reportingCacheHits();
             for (int stage = 0; stage < STAGES; stage++) {
                 shelves[stage] = new CopyShelf(copyBytes);
                 stages[stage] = fresh(stage);
