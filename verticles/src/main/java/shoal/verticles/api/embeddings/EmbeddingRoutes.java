@@ -49,7 +49,7 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
     private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
         return models.to((request, body, model) -> {
             if (!need.isMetBy(model)) {
-                return models.all(request).compose(served -> Future.failedFuture(unfit(model, need, served)));
+                return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
             }
             Future<ObjectNode> answer = bodies.onWorker(() -> reader.apply(body, model.name()))
                     .compose(call -> compute(request, call)

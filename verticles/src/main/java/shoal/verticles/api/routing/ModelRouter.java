@@ -155,6 +155,11 @@ public final class ModelRouter {
         return others(request).compose(served -> swarm().map(state -> merged(state, served)));
     }
 
+    /** Lists them all, also for a request that was forwarded here. */
+    public Future<List<ModelCard>> all() {
+        return doors.models().compose(served -> swarm().map(state -> merged(state, served)));
+    }
+
     /** Lists them as last heard of, without waiting for the other coordinators. */
     public List<ModelCard> lastKnown(Local.SwarmState state) {
         return merged(state, doors.lastKnown());
