@@ -284,6 +284,9 @@ public final class EnvelopeCodec {
                     json.put("pages", task.pages());
                     json.put("fresh", task.fresh());
                     json.put("order", task.order());
+                    if (task.contextLength() > 0) {
+                        json.put("context_length", task.contextLength());
+                    }
                     if (!task.copies().positions().isEmpty()) {
                         ArrayNode copies = json.putArray("copies");
                         task.copies()
@@ -595,7 +598,8 @@ public final class EnvelopeCodec {
                         json.flagOr("fresh", true),
                         json.textOr("order", ""),
                         json.integerOr("outranked_by", 0),
-                        copies(json));
+                        copies(json),
+                        json.integerOr("context_length", 0));
             case Command.StandBy.NAME -> new Result.StandsBy(json.integer("shard_id"));
             case Command.Generate.NAME ->
                 new Result.Generated(

@@ -247,6 +247,7 @@ public sealed interface Result {
      * @param order in which its kernels add numbers: those of the same order compute the same bits
      * @param outrankedBy the term under which another coordinator works for the model, so that this one's task is refused; 0 if none does
      * @param copies what it was sent of the keys and values of the stage that it takes over from
+     * @param contextLength the longest sequence that it takes; 0 from an older node
      */
     record TaskAccepted(
             long pipeline,
@@ -256,8 +257,21 @@ public sealed interface Result {
             boolean fresh,
             String order,
             int outrankedBy,
-            HeldCopies copies)
+            HeldCopies copies,
+            int contextLength)
             implements Result {
+        public TaskAccepted(
+                long pipeline,
+                int stage,
+                boolean open,
+                int pages,
+                boolean fresh,
+                String order,
+                int outrankedBy,
+                HeldCopies copies) {
+            this(pipeline, stage, open, pages, fresh, order, outrankedBy, copies, 0);
+        }
+
         public static TaskAccepted closed(long pipeline, int stage) {
             return new TaskAccepted(pipeline, stage, false, 0, true, "", 0, HeldCopies.NONE);
         }

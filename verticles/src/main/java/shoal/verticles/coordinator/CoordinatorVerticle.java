@@ -58,9 +58,9 @@ public final class CoordinatorVerticle extends VerticleBase {
         status = new SwarmStatus(
                 bus, commands, profile, endpoint.nodeId(), upkeep.members(), upkeep.watch(), upkeep::pipeline);
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
-        requests = new Requests(vertx, endpoint, bus, profile, upkeep.generations(), this::serving, journal, desk);
+        requests = new Requests(vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk);
         requests.start();
-        new EmbeddingRequests(vertx, profile, upkeep.generations(), this::serving).start(bus);
+        new EmbeddingRequests(vertx, upkeep.generations(), this::serving).start(bus);
         bus.answerLocally(
                 Addresses.SWARM_STATE,
                 Local.AskSwarm.class,
@@ -250,7 +250,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         boolean ready = upkeep.pipeline() != null && !inherits;
         return new Local.SwarmState(
                 known == null ? null : known.name(),
-                known == null ? null : known.facts(profile.compute().contextLength()),
+                known == null ? null : known.facts(upkeep.generations().contextLength(known)),
                 ready,
                 upkeep.accepting() != null && !inherits,
                 ready ? "" : notReady(),

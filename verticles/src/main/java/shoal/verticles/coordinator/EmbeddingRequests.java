@@ -13,21 +13,18 @@ import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.config.Profile;
 
 /** Answers {@link Addresses#EMBED}. One event loop. */
 final class EmbeddingRequests {
     private final Vertx vertx;
-    private final Profile profile;
     private final Generations generations;
     private final Supplier<Requests.Serving> serving;
     private final Map<String, Promise<Void>> cancellations = new HashMap<>();
     private String waitingReason = "";
 
     /** @param serving throws {@link CommandException} while the swarm is not ready */
-    EmbeddingRequests(Vertx vertx, Profile profile, Generations generations, Supplier<Requests.Serving> serving) {
+    EmbeddingRequests(Vertx vertx, Generations generations, Supplier<Requests.Serving> serving) {
         this.vertx = vertx;
-        this.profile = profile;
         this.generations = generations;
         this.serving = serving;
     }
@@ -59,7 +56,7 @@ final class EmbeddingRequests {
             throw new CommandException(
                     "dimensions is " + request.dimensions() + ", allowed are 1.." + width + " with " + model.name());
         }
-        int limit = model.contextLength(profile.compute().contextLength());
+        int limit = generations.contextLength(model);
         Promise<Void> cancellation = Promise.promise();
         cancellations.put(request.id(), cancellation);
         return vertx.executeBlocking(() -> embedder.tokens(request, model, limit))

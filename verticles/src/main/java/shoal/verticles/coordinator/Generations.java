@@ -58,6 +58,7 @@ final class Generations implements Served.Wires {
     private final Consumer<NodeId> slow;
     private Course course = new Course() {};
     private int term = 1;
+    private int stagesContext = Integer.MAX_VALUE;
 
     /** Who hears of the course of things that concerns all generations. */
     interface Course {
@@ -132,6 +133,11 @@ final class Generations implements Served.Wires {
         models.clear();
         trials.clear();
         ending.forEach(served -> served.close(code, message));
+    }
+
+    /** The shortest context among the model's, this coordinator's and its stages'. */
+    int contextLength(Model model) {
+        return Math.min(stagesContext, model.contextLength(profile.compute().contextLength()));
     }
 
     /** Generations that run or wait. */
@@ -373,6 +379,9 @@ final class Generations implements Served.Wires {
 
     @Override
     public void placed(Served served, String order) {
+        if (served.contextLength() < Integer.MAX_VALUE) {
+            stagesContext = served.contextLength();
+        }
         if (models.containsValue(served)) {
             course.placed(served.pipeline(), order);
         }

@@ -28,7 +28,6 @@ import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.config.Profile;
 import shoal.verticles.quic.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
@@ -46,7 +45,6 @@ final class Requests {
     private final Vertx vertx;
     private final QuicEndpoint endpoint;
     private final CommandBus bus;
-    private final Profile profile;
     private final Generations generations;
     private final Supplier<Serving> serving;
     private final Journal journal;
@@ -63,7 +61,6 @@ final class Requests {
             Vertx vertx,
             QuicEndpoint endpoint,
             CommandBus bus,
-            Profile profile,
             Generations generations,
             Supplier<Serving> serving,
             Journal journal,
@@ -71,7 +68,6 @@ final class Requests {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
-        this.profile = profile;
         this.generations = generations;
         this.serving = serving;
         this.journal = journal;
@@ -97,7 +93,7 @@ final class Requests {
     }
 
     private int context(Model model) {
-        return model.contextLength(profile.compute().contextLength());
+        return generations.contextLength(model);
     }
 
     // ------------------------------------------------------------------------------------------- by QUIC

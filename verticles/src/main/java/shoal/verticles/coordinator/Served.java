@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.PromptLookup;
+import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.codec.base.Contact;
@@ -62,6 +63,7 @@ final class Served {
     private @Nullable Promise<Void> proof;
     private List<Integer> roundedAfter = List.of();
     private boolean stands;
+    private int contextLength = Integer.MAX_VALUE;
     private boolean joined;
     private boolean closed;
 
@@ -324,9 +326,23 @@ final class Served {
                                 stage.copies().positions(), stage.copies().nanosPerPosition()));
             }
         }
+        contextLength =
+                accepted.stream().mapToInt(Served::longestSequence).min().orElseThrow();
         tellPlaced();
         tellSpares();
         driver.feed(new Input.Ready(now.epoch(), accepted.size(), pages, fresh, copies, tried));
+    }
+
+    /** An older node tells only its pages. */
+    private static int longestSequence(Result.TaskAccepted stage) {
+        return stage.contextLength() > 0
+                ? stage.contextLength()
+                : Math.clamp((long) stage.pages() * CacheShape.PAGE_POSITIONS, 1, Integer.MAX_VALUE);
+    }
+
+    /** The longest sequence that every stage takes. */
+    int contextLength() {
+        return contextLength;
     }
 
     void tellPlaced() {

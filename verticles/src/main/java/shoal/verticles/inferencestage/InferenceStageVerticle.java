@@ -278,7 +278,8 @@ public final class InferenceStageVerticle extends VerticleBase {
                     fresh,
                     host.order(),
                     0,
-                    fresh ? shelf.held(task.pipeline(), stage) : Result.HeldCopies.NONE);
+                    fresh ? shelf.held(task.pipeline(), stage) : Result.HeldCopies.NONE,
+                    stage.contextLength());
         });
     }
 

@@ -41,7 +41,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The routes on a real swarm in this process. Bodies are written with single quotes. */
+/** The routes on a real swarm in this process, whose node has a shorter context than the model. Bodies are written with single quotes. */
 @Timeout(180)
 final class RoutesTest {
     private static final JsonMapper JSON = JsonMapper.shared();
@@ -67,7 +67,7 @@ final class RoutesTest {
                         "compute.threads=1")
                 .forEach(reader::set);
         swarm.start(Role.RENDEZVOUS, "rendezvous", apart.andThen(reader -> reader.set("store.seedDirectory=" + seeds)));
-        swarm.start(Role.NODE, "node", apart);
+        swarm.start(Role.NODE, "node", apart.andThen(reader -> reader.set("compute.contextLength=400")));
         RoleProcess coordinator = swarm.start(Role.COORDINATOR, "coordinator", apart);
         swarm.awaitServing(coordinator);
         base = URI.create(coordinator.api());
@@ -121,17 +121,17 @@ final class RoutesTest {
     @ParameterizedTest
     @ValueSource(longs = {-1, 0, 32_000, 9_007_199_254_740_991L})
     void aLimitIsCutToTheContext(long limit) throws Exception {
-        JsonNode answer = complete("'logit_bias':{'2':-100},'temperature':0,'prompt':" + Collections.nCopies(508, 300)
+        JsonNode answer = complete("'logit_bias':{'2':-100},'temperature':0,'prompt':" + Collections.nCopies(396, 300)
                 + ",'max_tokens':" + limit);
         assertEquals(4, answer.at("/usage/completion_tokens").asInt(), answer::toString);
     }
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-        /v1/chat/completions | /error/message | maximum context length is 512 tokens | /error/code | model_not_found
-        /v1/responses        | /error/message | maximum context length is 512 tokens | /error/code | model_not_found
+        /v1/chat/completions | /error/message | maximum context length is 400 tokens | /error/code | model_not_found
+        /v1/responses        | /error/message | maximum context length is 400 tokens | /error/code | model_not_found
         /v1/messages         | /error/message | prompt is too long                   | /error/type | not_found_error
-        /api/chat            | /error         | maximum context length is 512 tokens | /error      | is not served
+        /api/chat            | /error         | maximum context length is 400 tokens | /error      | is not served
         """)
     void errorsHaveTheClientsForm(String path, String message, String tooLong, String code, String notFound)
             throws Exception {
@@ -146,7 +146,7 @@ final class RoutesTest {
     @ValueSource(strings = {"", "default", "stories", "Stories-Q8_0.gguf:latest", "hf.co/owner/Stories-GGUF:Q8_0"})
     void aModelIsFoundAsPeopleNameIt(String name) throws Exception {
         assertEquals(
-                512,
+                400,
                 ask("/api/show", "{'model':'" + name + "'}")
                         .at("/model_info/llama.context_length")
                         .asInt());
@@ -162,7 +162,7 @@ final class RoutesTest {
         String body = http.send(
                         HttpRequest.newBuilder(base.resolve(path)).build(), HttpResponse.BodyHandlers.ofString())
                 .body();
-        assertEquals(512, JSON.readTree(body).at(field).asInt());
+        assertEquals(400, JSON.readTree(body).at(field).asInt());
     }
 
     @Test
@@ -178,7 +178,7 @@ final class RoutesTest {
                 400,
                 "/error/code",
                 "context_length_exceeded",
-                send("/v1/completions", "{'prompt':['a'," + Collections.nCopies(512, 5) + "]}"));
+                send("/v1/completions", "{'prompt':['a'," + Collections.nCopies(400, 5) + "]}"));
     }
 
     /** Each value of a body is replaced in turn by each kind of value. The bias names no token, so nothing is generated. */
