@@ -21,6 +21,7 @@ class ServingCommandIT {
     Path folder;
 
     @Test
+    @Tag("slow")
     void aStageIsKilledAndNothingIsLost() throws Exception {
         Path report = folder.resolve("report.json");
         Path model = Path.of(

@@ -384,6 +384,7 @@ class DownloadSimTest {
 
     @ParameterizedTest
     @SeedSource(value = 3, quick = 1)
+    @Tag("slow")
     void hundredPeersWithChurnLossAndLiars(long seed) {
         Crowd.Outcome outcome = Crowd.run(seed, 100, 16 * MIB + 77, PIECE);
         System.out.println("100 peers, seed " + seed + ": " + outcome);

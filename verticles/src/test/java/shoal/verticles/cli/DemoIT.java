@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -66,6 +67,7 @@ final class DemoIT {
     }
 
     @Test
+    @Tag("slow")
     void twoNodesShareFourShardsAndDrawTheSameTokensWithASeed() {
         JsonNode report =
                 demo("--nodes", "2", "--shards", "4", "--tokens", "8", "--temperature", "0.9", "--seed", "42");
@@ -78,6 +80,7 @@ final class DemoIT {
     }
 
     @Test
+    @Tag("slow")
     void aModelWithAChatTemplateSurvivesAKillOnReplicasThatFetchFromNodes() throws IOException {
         String model = ApiIT.withTemplate(directory).toString();
         JsonNode report = demo("--model", model, "--nodes", "5", "--shards", "2", "--kill");
