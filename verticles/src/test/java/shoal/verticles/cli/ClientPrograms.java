@@ -21,13 +21,14 @@ public final class ClientPrograms {
 
     private ClientPrograms() {}
 
-    /** Returns the folder of the packages' executables. */
+    /** Returns the folder of the packages' executables. {@code npm ci} would refuse a lock file that lacks another platform's binary. */
     public static Path installNpm(Path folder) throws IOException, InterruptedException {
         return install(
                         folder.resolve("package-lock.json"),
                         folder.resolve("node_modules"),
                         "npm",
-                        "ci",
+                        "install",
+                        "--no-save",
                         "--no-audit",
                         "--no-fund")
                 .resolve(".bin");
