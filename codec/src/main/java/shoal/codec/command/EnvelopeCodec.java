@@ -249,6 +249,9 @@ public final class EnvelopeCodec {
                 if (has.embeds()) {
                     capabilities.put("embeds", true);
                 }
+                if (!has.architectures().isEmpty()) {
+                    has.architectures().forEach(capabilities.putArray("architectures")::add);
+                }
             }
             case Result.RoundTrips trips -> {
                 ArrayNode peers = json.putArray("peers");
@@ -286,6 +289,12 @@ public final class EnvelopeCodec {
                     json.put("order", task.order());
                     if (task.contextLength() > 0) {
                         json.put("context_length", task.contextLength());
+                    }
+                    if (task.snapshotPages() > 0) {
+                        json.put("snapshot_pages", task.snapshotPages());
+                    }
+                    if (task.draftBlock()) {
+                        json.put("draft_block", true);
                     }
                     if (!task.copies().positions().isEmpty()) {
                         ArrayNode copies = json.putArray("copies");
@@ -599,7 +608,9 @@ public final class EnvelopeCodec {
                         json.textOr("order", ""),
                         json.integerOr("outranked_by", 0),
                         copies(json),
-                        json.integerOr("context_length", 0));
+                        json.integerOr("context_length", 0),
+                        json.integerOr("snapshot_pages", 0),
+                        json.flagOr("draft_block", false));
             case Command.StandBy.NAME -> new Result.StandsBy(json.integer("shard_id"));
             case Command.Generate.NAME ->
                 new Result.Generated(
@@ -665,7 +676,8 @@ public final class EnvelopeCodec {
                                         speed.longValue("may_reach")))
                         : List.of(),
                 has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE,
-                has.flagOr("embeds", false));
+                has.flagOr("embeds", false),
+                has.has("architectures") ? has.texts("architectures") : List.of());
     }
 
     /** Skips names that only a later version knows. */

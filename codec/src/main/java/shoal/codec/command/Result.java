@@ -51,6 +51,7 @@ public sealed interface Result {
      * @param speeds how fast it was measured to be, for each type of weights that it has run
      * @param activations the encodings that it can send and receive
      * @param embeds whether it computes embedding models and rerankers
+     * @param architectures the model families that it runs; empty from an older node
      */
     record Capabilities(
             @Nullable Integer shardId,
@@ -68,14 +69,54 @@ public sealed interface Result {
             List<ComputeDevice> devices,
             List<Speed> speeds,
             Set<ActivationType> activations,
-            boolean embeds)
+            boolean embeds,
+            List<String> architectures)
             implements Result {
         public Capabilities {
             activations = Set.copyOf(activations);
+            architectures = List.copyOf(architectures);
             speeds = List.copyOf(speeds);
             devices = List.copyOf(devices);
             loaded = List.copyOf(loaded);
             onDisk = List.copyOf(onDisk);
+        }
+
+        /** Describes a node that does not name its families. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds,
+                Set<ActivationType> activations,
+                boolean embeds) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    activations,
+                    embeds,
+                    List.of());
         }
 
         /** Describes a node that only generates text. */
@@ -166,7 +207,8 @@ public sealed interface Result {
                     devices,
                     others,
                     activations,
-                    embeds);
+                    embeds,
+                    architectures);
         }
     }
 
@@ -248,6 +290,8 @@ public sealed interface Result {
      * @param outrankedBy the term under which another coordinator works for the model, so that this one's task is refused; 0 if none does
      * @param copies what it was sent of the keys and values of the stage that it takes over from
      * @param contextLength the longest sequence that it takes; 0 from an older node
+     * @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has neither
+     * @param draftBlock whether it can guess tokens ahead
      */
     record TaskAccepted(
             long pipeline,
@@ -258,8 +302,27 @@ public sealed interface Result {
             String order,
             int outrankedBy,
             HeldCopies copies,
-            int contextLength)
+            int contextLength,
+            int snapshotPages,
+            boolean draftBlock)
             implements Result {
+        public TaskAccepted {
+            requireRange("snapshot_pages", snapshotPages, 0, Integer.MAX_VALUE);
+        }
+
+        public TaskAccepted(
+                long pipeline,
+                int stage,
+                boolean open,
+                int pages,
+                boolean fresh,
+                String order,
+                int outrankedBy,
+                HeldCopies copies,
+                int contextLength) {
+            this(pipeline, stage, open, pages, fresh, order, outrankedBy, copies, contextLength, 0, false);
+        }
+
         public TaskAccepted(
                 long pipeline,
                 int stage,

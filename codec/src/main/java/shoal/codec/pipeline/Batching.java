@@ -32,11 +32,16 @@ final class Batching {
     /** Answers too short to be measured hold a prompt up for so many steps at most. */
     private static final int MOST_UNMEASURED = 4;
 
-    private static final int[] NONE = {};
-
     private final Residents residents;
     private final CostModel cost;
     private final Drafting drafting;
+    private final SliceSnapshots snapshots;
+    private final DraftDepth draftDepth = new DraftDepth();
+    private StageTraits traits = StageTraits.PLAIN;
+
+    /** Tokens that the frame of this micro-batch still has room for. */
+    private int room;
+
     private final List<Slice> slices = new ArrayList<>();
     private final List<Sequence> sequences = new ArrayList<>();
     private @Nullable Group refill;
@@ -54,9 +59,11 @@ final class Batching {
         this.residents = residents;
         this.cost = cost;
         this.drafting = drafting;
+        this.snapshots = new SliceSnapshots(residents);
     }
 
-    void setStages(int count) {
+    void setStages(int count, StageTraits theirs) {
+        traits = theirs;
         stages = count;
     }
 
@@ -87,6 +94,19 @@ final class Batching {
         } else if (batch.stepMicros > 0) {
             sizing.tookBeside(tokens, micros - batch.stepMicros);
             batch.sequences.forEach(sequence -> sequence.step.sharedWithPart());
+        }
+    }
+
+    /** A step that shares its micro-batch, changes the depth or has another drafter's tokens says nothing about the block's worth. */
+    void learnDraft(MicroBatch batch, int right, long nanos) {
+        Sequence sequence = batch.sequences.getFirst();
+        Slice slice = batch.slices.getFirst();
+        if (traits.draftBlock()
+                && !batch.hasPart
+                && batch.slices.size() == 1
+                && slice.guesses() == sequence.askedGuesses
+                && slice.tokenCount() <= 1 + sequence.guesses.size()) {
+            draftDepth.learn(slice.guesses(), right, nanos);
         }
     }
 
@@ -126,6 +146,7 @@ final class Batching {
 
     private void clear() {
         slices.clear();
+        room = traits.mostTokens();
         sequences.clear();
         refill = null;
         hasPart = false;
@@ -142,7 +163,7 @@ final class Batching {
         refillYields = false;
         int decoding = decoding();
         int share = Math.min(Math.ceilDiv(decoding, limit), Slice.MAX_SLICES - 1);
-        decode(share, decoding > stages ? 0 : window());
+        decode(share, decoding <= stages);
         expectStep();
         prefill(decoding);
         return !slices.isEmpty();
@@ -150,6 +171,7 @@ final class Batching {
 
     private void add(Sequence sequence, Slice slice) {
         slices.add(slice);
+        room -= slice.tokenCount();
         sequences.add(sequence);
         sequence.turn = ++turn;
     }
@@ -176,14 +198,14 @@ final class Batching {
         return (int) Math.min(Slice.MAX_DRAFTED, cost.betweenMicros() / (stages * cost.perTokenMicros()));
     }
 
-    private void decode(int share, int window) {
+    private void decode(int share, boolean drafts) {
         for (Sequence sequence : inTurn()) {
-            if (slices.size() == share) {
+            if (slices.size() == share || room < Sequence.MOST_CATCH_UP) {
                 return;
             }
             boolean isReady = sequence.inFlight == 0 && sequence.decodes();
             if (isReady && sequence.active && !sequence.putBack && residents.grow(sequence)) {
-                add(sequence, drafted(sequence, window));
+                add(sequence, snapshots.forWork(sequence, step(sequence, drafts)));
             }
         }
         // who was put back to make room may have been chosen before
@@ -195,20 +217,28 @@ final class Batching {
         }
     }
 
-    private Slice drafted(Sequence sequence, int window) {
-        int most = Math.min(window, sequence.request.maxTokens() - sequence.generated() - 1);
-        int[] draft = most > 0 && sequence.isWorthDrafting() ? drafting.draft(sequence.toArray(), most) : NONE;
-        Slice plain = slice(sequence, 1);
-        if (draft.length == 0 || !residents.pool.grow(sequence.pages, sequence.size() + draft.length)) {
+    private Slice step(Sequence sequence, boolean drafts) {
+        Slice plain = slice(sequence, sequence.size() - sequence.computed);
+        int left = sequence.request.maxTokens() - sequence.generated() - 1;
+        if (!drafts || !sequence.request.drafts() || plain.tokenCount() > 1) {
             return plain;
         }
-        return new Slice(
-                sequence.id(),
-                plain.firstPosition(),
-                1 + draft.length,
-                true,
-                Arrays.stream(draft).boxed().toList(),
-                plain.parent());
+        List<Integer> draft = draft(sequence, left);
+        boolean fits = draft.isEmpty() || residents.pool.grow(sequence.pages, sequence.size() + draft.size());
+        return plain.withDraft(
+                fits ? draft : List.of(), traits.draftBlock() && left > draftDepth.depth() ? draftDepth.depth() : 0);
+    }
+
+    private List<Integer> draft(Sequence sequence, int left) {
+        if (!sequence.guesses.isEmpty()) {
+            return sequence.guesses.subList(0, Math.min(left, sequence.guesses.size()));
+        }
+        int most = Math.min(window(), left);
+        return most > 0 && sequence.isWorthDrafting()
+                ? Arrays.stream(drafting.draft(sequence.toArray(), most))
+                        .boxed()
+                        .toList()
+                : List.of();
     }
 
     /** Adds a part of the prompt whose turn it is. */
@@ -217,8 +247,8 @@ final class Batching {
         boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
         for (Sequence sequence : ready) {
             int tokens = sequence.unsent() == 0 ? 0 : answering ? beside(sequence) : alone(sequence);
-            if (tokens > 0) {
-                add(sequence, slice(sequence, tokens));
+            if (tokens > 0 && room > 0) {
+                add(sequence, snapshots.forWork(sequence, slice(sequence, Math.min(tokens, room))));
                 hasPart = true;
                 return;
             }
@@ -288,23 +318,22 @@ final class Batching {
     private boolean fillUp() {
         var lacking = new ArrayList<Sequence>();
         for (Sequence sequence : residents.active()) {
-            if (!sequence.putBack && !sequence.isRefilled() && sequence.refillDispatched != sequence.computed) {
+            if (!sequence.putBack && !sequence.isRefilled() && sequence.refillDispatched != sequence.refillEnd()) {
                 lacking.add(sequence);
             }
         }
         lacking.sort(Comparator.comparingInt(sequence -> sequence.computed - sequence.refillDispatched));
-        int tokens = 0;
+        room = Math.min(room, MOST_CHUNK);
         for (Sequence sequence : lacking) {
             Group group = sequence.refill.getFirst();
             if (refill != null && !refill.equals(group)) {
                 continue;
             }
             refill = group;
-            int count = Math.min(sequence.computed - sequence.refillDispatched, MOST_CHUNK - tokens);
-            add(sequence, refilling(sequence, count));
+            int count = Math.min(sequence.refillEnd() - sequence.refillDispatched, room);
+            add(sequence, SliceSnapshots.forRefill(sequence, refilling(sequence, count)));
             refillYields = sequence.computed - sequence.fromCopies() > LONG_REFILL;
-            tokens += count;
-            if (tokens == MOST_CHUNK || slices.size() == Slice.MAX_SLICES) {
+            if (room == 0 || slices.size() == Slice.MAX_SLICES) {
                 break;
             }
         }

@@ -36,14 +36,20 @@ final class KeptSequences {
         return usedAt.remove(sequence) != null;
     }
 
-    /** Removes the one of least worth. @return null if all others are about to be forked */
-    @Nullable Sequence evict(@Nullable Sequence spared) {
+    /**
+     * Removes the one of least worth.
+     *
+     * @param mostPages sequences with more pages of their own stay
+     * @return null if all others must stay or are about to be forked
+     */
+    @Nullable Sequence evict(@Nullable Sequence spared, int mostPages) {
         Sequence victim = null;
         long least = Long.MAX_VALUE;
         for (Map.Entry<Sequence, Long> entry : usedAt.entrySet()) {
             Sequence sequence = entry.getKey();
-            long worth = entry.getValue() + PagePool.unshared(sequence.pages, 0);
-            if (sequence != spared && sequence.children == 0 && worth < least) {
+            int own = PagePool.unshared(sequence.pages, 0);
+            long worth = entry.getValue() + own;
+            if (sequence != spared && sequence.children == 0 && own <= mostPages && worth < least) {
                 victim = sequence;
                 least = worth;
             }

@@ -4,13 +4,16 @@ import java.util.List;
 
 /**
  * The pages of keys and values that sequences hold in each stage, as the coordinator counts them: the stages hold the same, and the one
- * with the least room sets the bound. A page that several sequences share counts once.
+ * with the least room sets the bound. A page that several sequences share counts once. Live states and snapshots take from the
+ * same memory, at a rate that differs from stage to stage, and count once for each sequence that holds them.
  */
 final class PagePool {
     static final int PAGE_POSITIONS = 16;
 
     private int capacity;
     private int used;
+    private List<StageTraits.Room> rooms = List.of();
+    private int states;
 
     /** One page, and how many sequences hold it. */
     static final class Page {
@@ -21,12 +24,40 @@ final class PagePool {
         return Math.ceilDiv(positions, PAGE_POSITIONS);
     }
 
-    void setCapacity(int pages) {
+    void setCapacity(int pages, List<StageTraits.Room> withStates) {
         capacity = pages;
+        rooms = withStates;
     }
 
+    boolean hasState(int stage) {
+        return hasStates() && rooms.get(stage).snapshotPages() > 0;
+    }
+
+    boolean hasStates() {
+        return !rooms.isEmpty();
+    }
+
+    /** The pages that one sequence can have if it is alone. */
     int capacity() {
-        return capacity;
+        return Math.max(0, pagesBeside(SnapshotPlan.LEAST_STATES));
+    }
+
+    private int pagesBeside(int allStates) {
+        long pages = capacity;
+        for (StageTraits.Room room : rooms) {
+            pages = Math.min(pages, room.pages() - (long) allStates * room.snapshotPages());
+        }
+        return (int) Math.max(Integer.MIN_VALUE / 2, pages);
+    }
+
+    /** Sets how many states and snapshots count for a sequence, whether or not they fit. */
+    void charge(Sequence sequence, int count) {
+        states += count - sequence.states;
+        sequence.states = count;
+    }
+
+    int states() {
+        return states;
     }
 
     int used() {
@@ -34,7 +65,12 @@ final class PagePool {
     }
 
     int free() {
-        return capacity - used;
+        return freeWith(0);
+    }
+
+    /** The pages that would be free with so many more states; negative if these do not fit. */
+    int freeWith(int moreStates) {
+        return pagesBeside(states + moreStates) - used;
     }
 
     /** Takes pages until there is room for so many positions. @return false, and none taken, if there are too few */

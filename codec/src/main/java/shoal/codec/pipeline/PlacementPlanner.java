@@ -121,7 +121,18 @@ public final class PlacementPlanner {
             NodeId coordinator,
             LinkTimes links,
             int sequences,
-            boolean keep) {
+            boolean keep,
+            CutCosts cuts) {
+        public Question(
+                List<Long> partBytes,
+                List<Candidate> candidates,
+                NodeId coordinator,
+                LinkTimes links,
+                int sequences,
+                boolean keep) {
+            this(partBytes, candidates, coordinator, links, sequences, keep, CutCosts.NONE);
+        }
+
         public Question {
             partBytes = List.copyOf(partBytes);
             candidates = candidates.stream()
@@ -144,7 +155,7 @@ public final class PlacementPlanner {
 
         /** The same question for other nodes. */
         Question among(List<Candidate> nodes) {
-            return new Question(partBytes, nodes, coordinator, links, sequences, keep);
+            return new Question(partBytes, nodes, coordinator, links, sequences, keep, cuts);
         }
     }
 
@@ -230,7 +241,7 @@ public final class PlacementPlanner {
             var costs = new Costs(question, open, free);
             RouteSearch.Route route = costs.search().best(question.sequences(), question.keep());
             if (route == null) {
-                throw tooLittleMemory(question.partBytes(), open, free);
+                throw tooLittleMemory(question, open, free);
             }
             for (int i = 0; i < open.size(); i++) {
                 placed.get(open.get(i)).add(free.get(route.owners()[i]).id());
@@ -255,9 +266,11 @@ public final class PlacementPlanner {
                         .toList();
     }
 
-    private static NoPlacementException tooLittleMemory(List<Long> bytes, List<Integer> open, List<Candidate> free) {
+    private static NoPlacementException tooLittleMemory(Question question, List<Integer> open, List<Candidate> free) {
+        List<Long> bytes = question.partBytes();
         int largest = Collections.max(open, Comparator.comparing(bytes::get));
-        long needed = open.stream().mapToLong(bytes::get).sum();
+        long needed = open.stream().mapToLong(bytes::get).sum()
+                + question.cuts().contextBytes(open.getFirst(), open.getLast());
         long all = free.stream().mapToLong(Candidate::memoryBytes).sum();
         long most = free.stream().mapToLong(Candidate::memoryBytes).max().orElse(0);
         return new NoPlacementException(String.format(
@@ -265,7 +278,7 @@ public final class PlacementPlanner {
                 "the nodes have too little memory: shard %d needs %,d bytes, the largest node has %,d; all shards need %,d, "
                         + "all nodes have %,d. Add nodes, or split into more shards.",
                 largest,
-                bytes.get(largest),
+                bytes.get(largest) + question.cuts().contextBytes(largest, largest),
                 most,
                 needed,
                 all));
@@ -299,10 +312,19 @@ public final class PlacementPlanner {
         private final long[] bytes;
         private final long[] memory;
         private final long[][] links;
+        private final long[] cutNanos;
+        private final long[][] context;
 
         Costs(Question question, List<Integer> open, List<Candidate> free) {
             bytes = open.stream().mapToLong(question.partBytes()::get).toArray();
             memory = free.stream().mapToLong(Candidate::memoryBytes).toArray();
+            cutNanos = open.stream().mapToLong(question.cuts()::wayNanos).toArray();
+            context = new long[open.size()][open.size() + 1];
+            for (int from = 0; from < open.size(); from++) {
+                for (int to = from + 1; to <= open.size(); to++) {
+                    context[from][to] = question.cuts().contextBytes(open.get(from), open.get(to - 1));
+                }
+            }
             nanos = new long[free.size()][];
             held = new long[free.size()][open.size()];
             for (int node = 0; node < free.size(); node++) {
@@ -328,7 +350,7 @@ public final class PlacementPlanner {
         }
 
         RouteSearch search() {
-            return new RouteSearch(nanos, held, bytes, memory, links);
+            return new RouteSearch(nanos, held, bytes, memory, links).withCuts(cutNanos, context);
         }
     }
 
@@ -365,7 +387,7 @@ public final class PlacementPlanner {
             while (part < question.partBytes().size() && placement.first(part).equals(node)) {
                 nanos += nanosOf(question, candidate).get(part++);
             }
-            long way = question.links().nanos(before, node);
+            long way = question.links().nanos(before, node) + question.cuts().wayNanos(first);
             runs.add(new PlacementPlan.Run(node, first, part - 1, nanos, way));
             total += nanos + way;
             before = node;

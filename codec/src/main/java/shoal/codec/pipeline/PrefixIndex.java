@@ -31,15 +31,26 @@ final class PrefixIndex {
     }
 
     /** The longest common prefix in whole pages that leaves at least one token to compute. Among equals the latest sequence wins. */
-    @Nullable Match find(Sequence wanted) {
+    @Nullable Match find(Sequence wanted, boolean atSnapshots) {
         Match best = null;
         for (Sequence holder : holders) {
             int positions = reusable(holder, wanted) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
+            if (atSnapshots) {
+                positions = holder.snapshots.resumePoint(positions);
+            }
             if (positions > 0 && (best == null || positions >= best.positions())) {
                 best = new Match(holder, positions);
             }
         }
         return best;
+    }
+
+    /** The longest prefix that another sequence shares, whether or not it can be reused. */
+    int commonPrefix(Sequence wanted) {
+        return holders.stream()
+                .mapToInt(holder -> Math.min(holder.commonPrefix(wanted), wanted.size() - 1))
+                .max()
+                .orElse(0);
     }
 
     private static int reusable(Sequence holder, Sequence wanted) {

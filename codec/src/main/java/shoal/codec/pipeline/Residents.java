@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Which sequences have pages in the stages: those that run, and those that are over and are kept for others that begin like them. Lets
- * waiting ones in as pages become free; where pages run out, first what is kept goes, then who came last is put back.
+ * waiting ones in as pages become free; where pages run out, first what is kept goes, then optional snapshots,
+ * then who came last is put back.
  */
 final class Residents {
     /** A sequence is let in only if it can grow by so many positions. */
@@ -55,7 +56,8 @@ final class Residents {
             if (next == null) {
                 return;
             }
-            PrefixIndex.Match match = index.find(next);
+            PrefixIndex.Match match = index.find(next, pool.hasStates());
+            int common = pool.hasStates() ? index.commonPrefix(next) : 0;
             Sequence parent = match == null ? null : match.parent();
             int shared = match == null ? 0 : match.positions() / PagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
@@ -63,16 +65,17 @@ final class Residents {
             if (isOvercommitted()) {
                 return;
             }
-            if (!makeRoom(needed, parent) && !fitsInPlaceOf(parent, shared, needed)) {
+            if (!makeRoom(needed, leastStates(), parent) && !fitsInPlaceOf(parent, shared, needed)) {
                 if (!active.isEmpty() || !ending.isEmpty() || parent == null) {
                     return;
                 }
                 parent = null; // nobody else runs: what is shared must go too
-                if (!makeRoom(PagePool.pagesOf(next.size()), null)) {
+                if (!makeRoom(PagePool.pagesOf(next.size()), leastStates(), null)) {
                     return;
                 }
             }
             queue.begin(next);
+            pool.charge(next, leastStates());
             if (parent != null && match != null) {
                 begin(next, parent, match.positions());
                 if (pool.free() < needed) {
@@ -80,9 +83,28 @@ final class Residents {
                 }
             }
             pool.grow(next.pages, next.size());
+            if (pool.hasStates()) {
+                next.snapshots.aim(
+                        next.toArray(), next.request.promptSize(), next.request.endTokens(), next.computed, common);
+            }
             next.active = true;
             active.add(next);
         }
+    }
+
+    private int leastStates() {
+        return pool.hasStates() ? SnapshotPlan.LEAST_STATES : 0;
+    }
+
+    /** How many of the wanted snapshots fit. Kept sequences make room if they cost less to compute again than this one. */
+    int roomForSnapshots(Sequence sequence, int wanted) {
+        int count = wanted;
+        while (count > SnapshotPlan.RESERVED && pool.freeWith(1 + count - sequence.states) < 0) {
+            if (!evict(null, sequence.pages.size())) {
+                count--;
+            }
+        }
+        return count;
     }
 
     /** Whether the pages suffice once a kept parent gives up those after the common prefix. */
@@ -90,7 +112,7 @@ final class Residents {
         return parent != null
                 && kept.contains(parent)
                 && parent.children == 0
-                && pool.free() + PagePool.unshared(parent.pages, shared) >= needed;
+                && pool.freeWith(leastStates() - parent.states) + PagePool.unshared(parent.pages, shared) >= needed;
     }
 
     /** Its pages count as free at once. The stages drop them when the child's first part, which forks it, is back. */
@@ -98,6 +120,7 @@ final class Residents {
         kept.remove(parent);
         index.forget(parent);
         pool.release(parent.pages);
+        pool.charge(parent, 0);
         ending.add(parent);
     }
 
@@ -108,6 +131,7 @@ final class Residents {
         child.computed = positions;
         child.dispatched = positions;
         child.cached = positions;
+        child.snapshots.hold(parent.snapshots.upTo(positions));
         child.scores.copyFrom(parent.scores, positions);
         child.sizing.inherit(parent.sizing);
         reused += positions;
@@ -125,18 +149,36 @@ final class Residents {
         return false;
     }
 
-    /** Lets kept sequences go until so many pages are free. */
-    private boolean makeRoom(int pages, @Nullable Sequence spared) {
-        while (pool.free() < pages) {
+    /** Lets kept sequences and optional snapshots go until so many more pages and states fit. */
+    private boolean makeRoom(int pages, int states, @Nullable Sequence spared) {
+        while (pool.freeWith(states) < pages) {
             if (!evict(spared)) {
-                return false;
+                return shedSnapshots(pages, states);
             }
         }
         return true;
     }
 
+    /** Their room counts as free at once. The stages drop them with each sequence's next slice. */
+    private boolean shedSnapshots(int pages, int states) {
+        int optional = active.stream()
+                .mapToInt(sequence -> sequence.states - leastStates())
+                .sum();
+        if (pool.freeWith(states - optional) < pages) {
+            return false;
+        }
+        for (int i = active.size() - 1; pool.freeWith(states) < pages; i--) {
+            pool.charge(active.get(i), leastStates());
+        }
+        return true;
+    }
+
     private boolean evict(@Nullable Sequence spared) {
-        Sequence victim = kept.evict(spared);
+        return evict(spared, Integer.MAX_VALUE);
+    }
+
+    private boolean evict(@Nullable Sequence spared, int mostPages) {
+        Sequence victim = kept.evict(spared, mostPages);
         if (victim != null) {
             release(victim);
         }
@@ -153,7 +195,7 @@ final class Residents {
         if (more <= 0) {
             return true;
         }
-        if (makeRoom(more, null) && pool.grow(sequence.pages, sequence.size())) {
+        if (makeRoom(more, 0, null) && pool.grow(sequence.pages, sequence.size())) {
             return true;
         }
         if (!isOvercommitted()) {
@@ -164,7 +206,7 @@ final class Residents {
 
     /** After the stages have fewer pages than before. */
     void shrink() {
-        for (int i = active.size(); i > 1 && !makeRoom(0, null); i--) {
+        for (int i = active.size(); i > 1 && !makeRoom(0, 0, null); i--) {
             putBackYoungest();
         }
     }
@@ -216,12 +258,14 @@ final class Residents {
     }
 
     private void keepOrRelease(Sequence sequence) {
-        if (!sequence.whole || !index.has(sequence) || !sequence.isRefilled() || maxKept == 0) {
+        boolean resumable = !pool.hasStates() || sequence.snapshots.resumePoint(sequence.computed) > 0;
+        if (!sequence.whole || !resumable || !index.has(sequence) || !sequence.isRefilled() || maxKept == 0) {
             release(sequence);
             return;
         }
         // A cancelled prompt has reserved pages that it never filled.
         pool.release(sequence.pages.subList(PagePool.pagesOf(sequence.computed), sequence.pages.size()));
+        pool.charge(sequence, pool.hasStates() ? 1 + sequence.listedSnapshots : 0);
         sequence.scores.trim();
         kept.add(sequence);
         if (kept.size() > maxKept && !evict(sequence)) {
@@ -233,6 +277,7 @@ final class Residents {
         detach(sequence);
         index.forget(sequence);
         pool.release(sequence.pages);
+        pool.charge(sequence, 0);
         released.add(sequence.id());
     }
 
@@ -274,6 +319,9 @@ final class Residents {
             sequence.inFlight = 0;
             if (sequence.parent != null) {
                 recompute(sequence);
+            }
+            if (pool.hasStates()) {
+                sequence.rewind();
             }
             sequence.dispatched = sequence.computed;
             sequence.told = false;

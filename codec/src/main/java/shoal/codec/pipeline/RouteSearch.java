@@ -31,6 +31,8 @@ final class RouteSearch {
     private final int[] twin;
     private final boolean exact;
     private final boolean exactReturns;
+    private long[] cutNanos;
+    private long[][] context;
 
     /** What comes first: time, or bytes that need not be fetched. */
     private boolean keep;
@@ -63,11 +65,23 @@ final class RouteSearch {
         this.bytes = sums(bytes);
         this.memory = memory;
         this.links = links;
+        cutNanos = new long[parts];
+        context = new long[parts][parts + 1];
         twin = twins();
         double steps =
                 nodes > MAX_MASK_NODES ? Double.MAX_VALUE : Math.scalb(1.0, nodes) * nodes * nodes * parts * parts / 2;
         exact = steps <= MAX_STEPS;
         exactReturns = steps * nodes * parts <= MAX_RETURN_STEPS;
+    }
+
+    /**
+     * @param nanosBefore what a cut before each part adds to the way
+     * @param contextBytes what a stage takes beside its weights, by its first part and the one after its last
+     */
+    RouteSearch withCuts(long[] nanosBefore, long[][] contextBytes) {
+        cutNanos = nanosBefore;
+        context = contextBytes;
+        return this;
     }
 
     /** Whether nothing is left untried. */
@@ -164,9 +178,11 @@ final class RouteSearch {
     }
 
     private boolean fits(int node, int from, int to, long limit) {
-        return node != barredNode
-                && nanos[node][to] - nanos[node][from] <= limit
-                && bytes[to] - bytes[from] <= memory[node];
+        return node != barredNode && nanos[node][to] - nanos[node][from] <= limit && stored(from, to) <= memory[node];
+    }
+
+    private long stored(int from, int to) {
+        return bytes[to] - bytes[from] + context[from][to];
     }
 
     private long missing(int node, int from, int to) {
@@ -220,7 +236,7 @@ final class RouteSearch {
             if ((set & 1 << next) != 0 || !mayFollow(set, next)) {
                 continue;
             }
-            long base = total[state] + links[last][next];
+            long base = total[state] + links[last][next] + cutNanos[done];
             for (int end = done + 1; end <= parts && fits(next, done, end, limit); end++) {
                 int reached = state(set | 1 << next, next, end);
                 long time = base + nanos[next][end] - nanos[next][done];
@@ -279,12 +295,13 @@ final class RouteSearch {
                 for (int done = firstEnd + 1; last != first && done < parts; done++) {
                     int state = state(set, last, done);
                     long busy = nanos[first][firstEnd] + nanos[first][parts] - nanos[first][done];
-                    long stored = bytes[firstEnd] + bytes[parts] - bytes[done];
+                    long stored = stored(0, firstEnd) + stored(done, parts);
                     if (total[state] == NONE || busy > limit || stored > memory[first]) {
                         continue;
                     }
                     long time = total[state]
                             + links[last][first]
+                            + cutNanos[done]
                             + nanos[first][parts]
                             - nanos[first][done]
                             + links[first][nodes];
@@ -406,7 +423,7 @@ final class RouteSearch {
                     }
                     for (int later = place + 1; later < nodes; later++) {
                         int next = order[later];
-                        long base = total[state] + links[node][next];
+                        long base = total[state] + links[node][next] + cutNanos[done];
                         int flag = used | (next == must ? 1 : 0);
                         for (int end = done + 1; end <= parts && fits(next, done, end, limit); end++) {
                             reach(

@@ -54,6 +54,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @param maxRecoveries how often stages may be lost
      * @param user generations of one user share what others leave
      * @param scorePrompt whether {@link Effect.PromptRead} is to have the log probabilities of the prompt's tokens
+     * @param drafts whether guessed tokens may pass the stages too
      */
     public record Request(
             long session,
@@ -65,7 +66,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             Sampling sampling,
             int maxRecoveries,
             String user,
-            boolean scorePrompt) {
+            boolean scorePrompt,
+            boolean drafts) {
         public Request {
             requireRange("prompt tokens", promptSize, 1, tokens.size());
             requireRange("tokens", tokens.size(), promptSize, Frame.Activation.MAX_POSITION);
@@ -78,6 +80,32 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             }
             tokens = List.copyOf(tokens);
             endTokens = Set.copyOf(endTokens);
+        }
+
+        /** One that allows drafts. */
+        public Request(
+                long session,
+                List<Integer> tokens,
+                int promptSize,
+                SamplingState state,
+                int maxTokens,
+                Set<Integer> endTokens,
+                Sampling sampling,
+                int maxRecoveries,
+                String user,
+                boolean scorePrompt) {
+            this(
+                    session,
+                    tokens,
+                    promptSize,
+                    state,
+                    maxTokens,
+                    endTokens,
+                    sampling,
+                    maxRecoveries,
+                    user,
+                    scorePrompt,
+                    true);
         }
 
         /** One whose prompt is not scored. */
@@ -119,8 +147,24 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          * @param tried whether a token has passed them just now; else one does before anything new is computed
          */
         record Ready(
-                Epoch epoch, int stages, int pages, Set<Integer> fresh, Map<Integer, CopiedPages> copies, boolean tried)
-                implements Input {}
+                Epoch epoch,
+                int stages,
+                int pages,
+                Set<Integer> fresh,
+                Map<Integer, CopiedPages> copies,
+                boolean tried,
+                StageTraits traits)
+                implements Input {
+            public Ready(
+                    Epoch epoch,
+                    int stages,
+                    int pages,
+                    Set<Integer> fresh,
+                    Map<Integer, CopiedPages> copies,
+                    boolean tried) {
+                this(epoch, stages, pages, fresh, copies, tried, StageTraits.PLAIN);
+            }
+        }
 
         /** A stage, or the way to it, is gone. */
         record Lost(String message) implements Input {}
@@ -203,6 +247,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private long patienceUntilNanos = Long.MAX_VALUE;
     private long replayed;
     private long takenUp;
+    private long drafted;
+    private long accepted;
 
     /**
      * @param pipeline what frames call it
@@ -229,6 +275,21 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** Pages that sequences hold now in each stage, those of kept ones included. */
     public int pagesUsed() {
         return residents.pool.used();
+    }
+
+    /** Live states and snapshots that are counted for all sequences. */
+    int statesUsed() {
+        return residents.pool.states();
+    }
+
+    /** Guessed tokens that the stages have verified. */
+    public long draftedTokens() {
+        return drafted;
+    }
+
+    /** Guessed tokens that were right. */
+    public long acceptedTokens() {
+        return accepted;
     }
 
     /** Generations that are over and whose pages may serve others. */
@@ -398,9 +459,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         epoch = ready.epoch();
         stages = ready.stages();
-        batching.setStages(stages);
+        batching.setStages(stages, ready.traits());
         load.reset(stages, fresh);
-        residents.pool.setCapacity(ready.pages());
+        residents.pool.setCapacity(ready.pages(), ready.traits().rooms());
         takeOver(fresh, ready.copies());
         residents.shrink();
         state = ready.tried() ? State.RUNNING : State.TRYING;
@@ -429,7 +490,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             }
             for (int stage : fresh) {
                 CopiedPages sent = copies.get(stage);
-                sequence.copied(stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost));
+                sequence.copied(
+                        stage,
+                        sent == null ? 0 : sent.worthTaking(sequence.id(), cost),
+                        residents.pool.hasState(stage));
             }
             sequence.refill(Group.join(sequence.refill, groups));
             if (fresh.size() == stages && sequence.fromCopies() == 0) {
@@ -487,7 +551,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             if (batch.refill != null) {
                 refilled(sequence, slice);
             } else {
-                computed(sequence, slice, sampled.getOrDefault(slice.session(), List.of()));
+                List<Frame.SampledToken> tokens = sampled.getOrDefault(slice.session(), List.of());
+                batching.learnDraft(batch, tokens.size() - 1, nowNanos - batch.sentNanos);
+                computed(sequence, slice, tokens);
+                sequence.guessed(slice, result.guesses());
             }
             isBack(sequence);
         }
@@ -496,6 +563,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** One micro-batch fewer is under way with it. What went out behind a part that did not come back goes out once more. */
     private void isBack(Sequence sequence) {
         if (sequence.inFlight == 0) {
+            if (sequence.states > 0
+                    && sequence.dispatched != sequence.computed
+                    && !sequence.snapshots.has(sequence.computed)) {
+                sequence.rewind();
+            }
             sequence.dispatched = sequence.computed;
             sequence.refillDispatched = sequence.refilled;
         }
@@ -551,6 +623,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         if (!slice.drafted().isEmpty()) {
             sequence.drafted(slice.drafted().size(), right);
+            drafted += slice.drafted().size();
+            accepted += right;
         }
         for (int i = 0; i <= right && !sequence.over; i++) {
             sequence.computed = slice.end() - slice.drafted().size() + i;
@@ -669,6 +743,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         tellReleased(); // before what was put back goes out anew
         int limit = batching.limit();
         while (underWay.size() < limit && batching.next(limit)) {
+            tellReleased(); // Their room may be what this micro-batch takes.
             dispatch(now, nowNanos);
         }
         tellReleased();

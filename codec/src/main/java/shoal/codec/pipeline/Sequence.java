@@ -3,20 +3,42 @@ package shoal.codec.pipeline;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
 
 /** One sequence, as the {@link Scheduler} sees it: the token ids, which are the truth, and how far the stages are with them. */
 final class Sequence {
+    /** An answer that went back to a snapshot computes up to so many tokens in one decode step. */
+    static final int MOST_CATCH_UP = 32;
+
     final Scheduler.Request request;
     final List<PagePool.Page> pages = new ArrayList<>();
     final PromptScores scores;
     final PartSizing sizing = new PartSizing();
     final StepTime step = new StepTime();
+    final SnapshotPlan snapshots = new SnapshotPlan();
+
+    /** The live state and the snapshots that the pool counts for it. */
+    int states;
+
+    /** The snapshots that its last slice told the stages to hold. */
+    int listedSnapshots;
+
+    /** What the draft block expects after the last token. */
+    List<Integer> guesses = List.of();
+
+    /** How many guesses the step before asked for. */
+    int askedGuesses;
+
+    private boolean catchesUp;
 
     private int[] tokens;
     private int size;
@@ -41,6 +63,9 @@ final class Sequence {
 
     /** Positions that a stage which took over can have from copies that it was sent. */
     private final Map<Integer, Integer> copied = new HashMap<>();
+
+    /** The stages whose copy ends in a snapshot. */
+    private final Set<Integer> copiedStates = new HashSet<>();
 
     /** Whom it begins as a copy of, until that has happened. */
     @Nullable Sequence parent;
@@ -97,6 +122,8 @@ final class Sequence {
             tokens = Arrays.copyOf(tokens, 2 * size);
         }
         tokens[size++] = token;
+        guesses = List.of();
+        catchesUp = false;
     }
 
     List<Integer> tokens(int from, int to) {
@@ -126,6 +153,16 @@ final class Sequence {
         guessed = 0.8 * guessed + 0.2 * right / count;
     }
 
+    /** Takes what the draft block guessed after a slice. */
+    void guessed(Slice slice, List<Frame.Guess> ofBatch) {
+        askedGuesses = slice.guesses();
+        for (Frame.Guess guess : ofBatch) {
+            if (guess.session() == id()) {
+                guesses = guess.tokens();
+            }
+        }
+    }
+
     int generated() {
         return size - request.promptSize();
     }
@@ -145,9 +182,21 @@ final class Sequence {
         return cuts[next] - dispatched;
     }
 
-    /** Only the last token is to be computed, and all before it is there. */
+    /** Its next token is one step away. */
     boolean decodes() {
-        return computed == size - 1;
+        return computed == size - 1 || catchesUp;
+    }
+
+    /** Goes back to the last snapshot that all stages have, because some of them may have computed further than others. */
+    void rewind() {
+        computed = snapshots.resumePoint(computed);
+        snapshots.keepBetween(0, computed);
+        catchesUp = generated() > 0 && size - computed <= MOST_CATCH_UP;
+    }
+
+    /** Where a refill ends. It has at least one token, which tells that the copies before it are there. */
+    int refillEnd() {
+        return Math.max(computed, fromCopies() + 1);
     }
 
     /** Tokens that can go out as parts now. The last token of a scored prompt is none of them: it goes as a decode step. */
@@ -165,7 +214,12 @@ final class Sequence {
     }
 
     /** A stage that took over can have these first positions from copies. */
-    void copied(int stage, int positions) {
+    void copied(int stage, int positions, boolean withState) {
+        if (withState) {
+            copiedStates.add(stage);
+        } else {
+            copiedStates.remove(stage);
+        }
         copied.put(stage, positions);
     }
 
@@ -190,6 +244,9 @@ final class Sequence {
         if (refill.isEmpty() || computed == 0) {
             return 0;
         }
+        if (states > 0) {
+            return copiedSnapshot(refill.getFirst());
+        }
         int least = (computed - 1) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
         for (int stage = refill.getFirst().first(); stage <= refill.getFirst().last(); stage++) {
             least = Math.min(least, copied.getOrDefault(stage, 0));
@@ -197,8 +254,20 @@ final class Sequence {
         return least;
     }
 
+    /** A copied state serves one length only, so all stages of the group that have a state must have copied the same. */
+    private int copiedSnapshot(Group group) {
+        int length = IntStream.rangeClosed(group.first(), group.last())
+                .map(stage -> copied.getOrDefault(stage, 0))
+                .reduce(computed, Math::min);
+        boolean agree = IntStream.rangeClosed(group.first(), group.last())
+                .allMatch(stage -> !copiedStates.contains(stage) || copied.getOrDefault(stage, 0) == length);
+        return agree ? length : 0;
+    }
+
     /** The stages know nothing of it any more. */
     void forget() {
+        snapshots.hold(List.of());
+        catchesUp = false;
         computed = 0;
         cached = 0;
         dispatched = 0;

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.wire.BatchHead;
@@ -54,10 +55,16 @@ public final class StageLedger {
 
     /** Sequences of the micro-batch that lack positions before it here. */
     public List<Long> lacking(BatchHead head) {
+        return lacking(head, (_, _) -> true);
+    }
+
+    /** @param resumes whether the memory of a session can go on from a position that it has passed */
+    public List<Long> lacking(BatchHead head, BiPredicate<Long, Integer> resumes) {
         List<Long> lacking = List.of();
         for (Slice slice : head.slices()) {
             long source = slice.parent() == 0 ? slice.session() : slice.parent();
-            if (length(source) < slice.firstPosition()) {
+            if (length(source) < slice.firstPosition()
+                    || slice.firstPosition() > 0 && !resumes.test(source, slice.firstPosition())) {
                 lacking = lacking.isEmpty() ? new ArrayList<>() : lacking;
                 lacking.add(slice.session());
             }

@@ -452,21 +452,43 @@ public sealed interface Frame {
      * A micro-batch has passed its last stage, which tells the coordinator what it chose; nothing for the part of a prompt.
      *
      * @param busyMicros how long each stage computed that it passed, in order; rounded as the wire rounds them
+     * @param guesses of the draft block, only for slices that asked for them
      */
     record TokensSampled(
-            long pipeline, Epoch epoch, int microBatch, List<Integer> busyMicros, List<SampledToken> tokens)
+            long pipeline,
+            Epoch epoch,
+            int microBatch,
+            List<Integer> busyMicros,
+            List<SampledToken> tokens,
+            List<Guess> guesses)
             implements Frame {
         public static final int MAX_TOKENS = 1024;
 
         public TokensSampled {
             busyMicros = roundedTimes(busyMicros);
+            requireRange("guesses", guesses.size(), 0, Slice.MAX_SLICES);
+            guesses = List.copyOf(guesses);
             requireRange("tokens", tokens.size(), 0, MAX_TOKENS);
             tokens = List.copyOf(tokens);
+        }
+
+        public TokensSampled(
+                long pipeline, Epoch epoch, int microBatch, List<Integer> busyMicros, List<SampledToken> tokens) {
+            this(pipeline, epoch, microBatch, busyMicros, tokens, List.of());
         }
 
         @Override
         public FrameType type() {
             return FrameType.TOKENS_SAMPLED;
+        }
+    }
+
+    /** The tokens that may follow a session's last chosen one. */
+    record Guess(long session, List<Integer> tokens) {
+        public Guess {
+            requireRange("guessed tokens", tokens.size(), 1, Slice.MAX_DRAFTED);
+            tokens.forEach(token -> requireRange("guessed token", token, 0, Integer.MAX_VALUE));
+            tokens = List.copyOf(tokens);
         }
     }
 
@@ -597,6 +619,40 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.KEY_VALUES;
+        }
+    }
+
+    /**
+     * A part of a snapshot, for a node that stands by. Parts come in order, after the {@link KeyValues} of all earlier positions.
+     *
+     * @param length of the sequence when the snapshot was taken
+     * @param size of the whole snapshot in bytes
+     * @param offset of this part in it
+     */
+    record SnapshotPart(
+            long pipeline,
+            Hash256 shard,
+            LayerRange layers,
+            long session,
+            int length,
+            long size,
+            long offset,
+            String order,
+            ByteBuffer bytes)
+            implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+
+        public SnapshotPart {
+            requireRange("length", length, 1, Activation.MAX_POSITION);
+            requireRange("bytes of a part", bytes.remaining(), 1, MAX_BYTES);
+            requireRange("size of a snapshot", size, bytes.remaining(), 1L << 40);
+            requireRange("offset", offset, 0, size - bytes.remaining());
+            requireText("order", order, KeyValues.MAX_ORDER_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.SNAPSHOT_PART;
         }
     }
 

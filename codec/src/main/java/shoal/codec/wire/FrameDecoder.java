@@ -113,6 +113,7 @@ public final class FrameDecoder {
         payload = parsed == FrameType.PIECE_DATA
                         || parsed == FrameType.ACTIVATION
                         || parsed == FrameType.KEY_VALUES
+                        || parsed == FrameType.SNAPSHOT_PART
                         || parsed == FrameType.EMBED
                 ? bulk.apply((int) size)
                 : ByteBuffer.allocate((int) size);
@@ -219,7 +220,8 @@ public final class FrameDecoder {
                         readEpoch(c),
                         c.readInt("micro-batch"),
                         readTimes(c, c.readCount("busy times", Frame.GenerationStarted.MAX_STAGES, 2)),
-                        readList(c, "tokens", Frame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)));
+                        readList(c, "tokens", Frame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)),
+                        readGuesses(c));
             case OPEN_SEQUENCE ->
                 new Frame.OpenSequence(
                         c.readLong("pipeline"),
@@ -277,6 +279,17 @@ public final class FrameDecoder {
                         c.readInt("positions"),
                         c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
                         c.readSlice("pages", c.remaining()));
+            case SNAPSHOT_PART ->
+                new Frame.SnapshotPart(
+                        c.readLong("pipeline"),
+                        c.readHash("shard"),
+                        new LayerRange(c.readUnsignedShort("first layer"), c.readUnsignedShort("last layer")),
+                        c.readLong("session"),
+                        c.readInt("length"),
+                        c.readLong("size"),
+                        c.readLong("offset"),
+                        c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
+                        c.readSlice("bytes", c.remaining()));
             case COPY_TO ->
                 new Frame.CopyTo(
                         c.readLong("pipeline"),
@@ -518,17 +531,44 @@ public final class FrameDecoder {
             int firstPosition = c.readInt("first position");
             int tokens = c.readUnsignedShort("tokens of a slice");
             int flags = c.readUnsignedByte("flags of a slice");
-            if (flags > 15) {
-                throw new MalformedException("flags of a slice are " + flags + ", allowed 0..15");
+            if (flags > 63) {
+                throw new MalformedException("flags of a slice are " + flags + ", allowed 0..63");
             }
             long parent = (flags & 2) == 0 ? 0 : c.readLong("parent");
             if (parent == 0 && (flags & 2) != 0) {
                 throw new MalformedException("the parent of a slice is 0, allowed is a session");
             }
             List<Integer> drafted = (flags & 4) == 0 ? List.of() : readDrafted(c, tokens - 1);
-            slices.add(new Slice(session, firstPosition, tokens, (flags & 1) != 0, drafted, parent, (flags & 8) != 0));
+            List<Integer> snapshots = (flags & 16) == 0 ? List.of() : readInts(c, "snapshots", Slice.MAX_SNAPSHOTS);
+            int guesses = (flags & 32) == 0 ? 0 : (int) c.readVarint("guesses", 1, Slice.MAX_DRAFTED);
+            slices.add(new Slice(
+                    session,
+                    firstPosition,
+                    tokens,
+                    (flags & 1) != 0,
+                    drafted,
+                    parent,
+                    (flags & 8) != 0,
+                    snapshots,
+                    guesses));
         }
         return slices;
+    }
+
+    private static List<Integer> readInts(ByteCursor c, String name, int most) {
+        var values = new ArrayList<Integer>();
+        for (long left = c.readVarint(name, 1, most); left > 0; left--) {
+            values.add(c.readInt(name));
+        }
+        return values;
+    }
+
+    private static List<Frame.Guess> readGuesses(ByteCursor c) {
+        var guesses = new ArrayList<Frame.Guess>();
+        for (long left = c.remaining() == 0 ? 0 : c.readVarint("guesses", 1, Slice.MAX_SLICES); left > 0; left--) {
+            guesses.add(new Frame.Guess(c.readLong("session"), readInts(c, "guessed tokens", Slice.MAX_DRAFTED)));
+        }
+        return guesses;
     }
 
     private static List<Integer> readDrafted(ByteCursor c, int count) {

@@ -43,6 +43,7 @@ public final class FrameEncoder {
             case Frame.Embed texts -> texts.input();
             case Frame.Embedded result -> result.vectors();
             case Frame.KeyValues copied -> copied.pages();
+            case Frame.SnapshotPart part -> part.bytes();
             case Frame.Metadata metadata -> metadata.pieceLayer();
             case Frame.DoorAsk ask -> ask.body();
             case Frame.DoorBytes more -> more.bytes();
@@ -134,6 +135,7 @@ public final class FrameEncoder {
                     putTop(w, token.top());
                     putFloat(w, token.state().mu());
                 }
+                putGuesses(w, f.guesses());
             }
             case Frame.OpenSequence f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
@@ -158,6 +160,12 @@ public final class FrameEncoder {
                         .putInt(f.firstPosition())
                         .putInt(f.positions())
                         .putText(f.order());
+            case Frame.SnapshotPart f -> {
+                w.putLong(f.pipeline()).putHash(f.shard());
+                w.putShort(f.layers().first()).putShort(f.layers().last());
+                w.putLong(f.session()).putInt(f.length());
+                w.putLong(f.size()).putLong(f.offset()).putText(f.order());
+            }
             case Frame.Embed(TextBatchHead head, ByteBuffer _) -> {
                 w.putLong(head.pipeline()).putInt(head.epoch().number()).putInt(head.number());
                 w.putShort(head.stage()).putVarint(head.lengths().size());
@@ -285,11 +293,31 @@ public final class FrameEncoder {
         w.putByte((slice.sample() ? 1 : 0)
                 | (slice.parent() != 0 ? 2 : 0)
                 | (slice.drafted().isEmpty() ? 0 : 4)
-                | (slice.copied() ? 8 : 0));
+                | (slice.copied() ? 8 : 0)
+                | (slice.snapshots().isEmpty() ? 0 : 16)
+                | (slice.guesses() == 0 ? 0 : 32));
         if (slice.parent() != 0) {
             w.putLong(slice.parent());
         }
         slice.drafted().forEach(w::putInt);
+        if (!slice.snapshots().isEmpty()) {
+            w.putVarint(slice.snapshots().size());
+            slice.snapshots().forEach(w::putInt);
+        }
+        if (slice.guesses() > 0) {
+            w.putVarint(slice.guesses());
+        }
+    }
+
+    /** Without guesses the frame ends before them, as older coordinators expect. */
+    private static void putGuesses(ByteWriter w, List<Frame.Guess> guesses) {
+        if (!guesses.isEmpty()) {
+            w.putVarint(guesses.size());
+        }
+        for (Frame.Guess guess : guesses) {
+            w.putLong(guess.session()).putVarint(guess.tokens().size());
+            guess.tokens().forEach(w::putInt);
+        }
     }
 
     private static void putFloat(ByteWriter w, float value) {

@@ -35,17 +35,18 @@ public enum FrameType {
             0x31,
             StreamKind.STAGE,
             Frame.Activation.HEADER_BYTES
-                    + (23 + 4 * Slice.MAX_DRAFTED) * Slice.MAX_SLICES
+                    + (25 + 4 * Slice.MAX_DRAFTED + 4 * Slice.MAX_SNAPSHOTS) * Slice.MAX_SLICES
                     + 2 * Frame.GenerationStarted.MAX_STAGES
                     + Frame.Activation.MAX_VALUES_BYTES),
     TOKENS_SAMPLED(0x32, StreamKind.STAGE, 512 * 1024),
     STAGE_FAILED(0x33, StreamKind.STAGE, 4 * 1024),
     SEQUENCE_TOKENS(0x34, StreamKind.STAGE, 32 * 1024),
     OPEN_SEQUENCE(0x35, StreamKind.STAGE, Sampling.MAX_GRAMMAR_BYTES + Sampling.MAX_OTHER_BYTES),
-    REPLAY(0x36, StreamKind.STAGE, 8 * 1024),
+    REPLAY(0x36, StreamKind.STAGE, 32 * 1024),
     RELEASE(0x37, StreamKind.STAGE, 16 * 1024),
     KEY_VALUES(0x38, StreamKind.STAGE, Frame.KeyValues.MAX_BYTES + 512),
     COPY_TO(0x39, StreamKind.STAGE, 4 * 1024),
+    SNAPSHOT_PART(0x3a, StreamKind.STAGE, Frame.SnapshotPart.MAX_BYTES + 512),
     EMBED(0x3d, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 512),
     EMBEDDED(0x3e, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 16),
     EMBED_FAILED(0x3f, StreamKind.STAGE, 2 * 1024),
@@ -142,6 +143,7 @@ public enum FrameType {
                             RELEASE,
                             KEY_VALUES,
                             COPY_TO,
+                            SNAPSHOT_PART,
                             EMBED,
                             EMBEDDED,
                             EMBED_FAILED,

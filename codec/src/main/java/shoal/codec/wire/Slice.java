@@ -14,6 +14,9 @@ import java.util.List;
  *     was right; empty for none
  * @param parent of a sequence that begins here as a copy of another one's first positions, up to firstPosition; 0 for none
  * @param copied whether a stage that lacks the positions before takes them up from {@link Frame.KeyValues} that it was sent
+ * @param snapshots the lengths, ascending, at which a stage holds snapshots afterwards: it takes those from firstPosition on, keeps
+ *     earlier ones, and drops all others
+ * @param guesses how many tokens the last stage's draft block is to guess after the chosen one
  */
 public record Slice(
         long session,
@@ -22,11 +25,15 @@ public record Slice(
         boolean sample,
         List<Integer> drafted,
         long parent,
-        boolean copied) {
+        boolean copied,
+        List<Integer> snapshots,
+        int guesses) {
     /** In one micro-batch. */
     public static final int MAX_SLICES = 256;
 
     public static final int MAX_DRAFTED = 16;
+
+    public static final int MAX_SNAPSHOTS = 16;
 
     public Slice {
         requireRange("first position", firstPosition, 0, Frame.Activation.MAX_POSITION);
@@ -41,7 +48,29 @@ public record Slice(
                     "a slice at position " + firstPosition + (parent == 0 ? "" : " with a parent")
                             + " takes up a copy; allowed is that behind position 0 without a parent");
         }
+        requireRange("guesses", guesses, 0, sample ? MAX_DRAFTED : 0);
+        requireRange("snapshots", snapshots.size(), 0, MAX_SNAPSHOTS);
+        for (int i = 0; i < snapshots.size(); i++) {
+            requireRange(
+                    "length of a snapshot",
+                    snapshots.get(i),
+                    i == 0 ? 1 : snapshots.get(i - 1) + 1,
+                    firstPosition + tokenCount);
+        }
+        snapshots = List.copyOf(snapshots);
         drafted = List.copyOf(drafted);
+    }
+
+    /** Of a model without snapshots and without a draft block. */
+    public Slice(
+            long session,
+            int firstPosition,
+            int tokenCount,
+            boolean sample,
+            List<Integer> drafted,
+            long parent,
+            boolean copied) {
+        this(session, firstPosition, tokenCount, sample, drafted, parent, copied, List.of(), 0);
     }
 
     /** Of a sequence whose earlier positions are there, or begin as another one's. */
@@ -62,5 +91,23 @@ public record Slice(
     /** The position behind the last one. */
     public int end() {
         return firstPosition + tokenCount;
+    }
+
+    public Slice withSnapshots(List<Integer> lengths) {
+        return new Slice(session, firstPosition, tokenCount, sample, drafted, parent, copied, lengths, guesses);
+    }
+
+    /** This decode step with drafted tokens after its own, and with a request for the next guesses. */
+    public Slice withDraft(List<Integer> tokens, int nextGuesses) {
+        return new Slice(
+                session,
+                firstPosition,
+                tokenCount - drafted.size() + tokens.size(),
+                sample,
+                tokens,
+                parent,
+                copied,
+                snapshots,
+                nextGuesses);
     }
 }

@@ -17,7 +17,8 @@ class RouteSearchTest {
     private static final int WORLDS = 60;
 
     /** Costs drawn from a seed. */
-    private record World(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links) {
+    private record World(
+            long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links, long[] cuts, long[][] context) {
         static World of(Random random, int nodes, int parts, boolean equalNodes) {
             var bytes = random.longs(parts, 1, 5).toArray();
             var memory = random.longs(nodes, 2, 3L * parts).toArray();
@@ -42,11 +43,17 @@ class RouteSearchTest {
                     links[to][from] = random.nextInt(5) == 0 ? random.nextInt(12) : links[from][to];
                 }
             }
-            return new World(nanos, held, bytes, memory, links);
+            var cuts = new long[parts];
+            var context = new long[parts][parts + 1];
+            for (int part = 1; part < parts && !equalNodes; part++) {
+                cuts[part] = random.nextInt(9);
+                Arrays.fill(context[part], random.nextInt(3));
+            }
+            return new World(nanos, held, bytes, memory, links, cuts, context);
         }
 
         RouteSearch search() {
-            return new RouteSearch(nanos, held, bytes, memory, links);
+            return new RouteSearch(nanos, held, bytes, memory, links).withCuts(cuts, context);
         }
     }
 
@@ -106,7 +113,8 @@ class RouteSearchTest {
             for (int part = 0; part < owners.length; part++) {
                 int node = owners[part];
                 if (node != before) {
-                    total += world.links[before][node];
+                    total += world.links[before][node] + world.cuts[part];
+                    taken[node] += world.context[part][part + 1];
                 }
                 before = node;
                 total += world.nanos[node][part];

@@ -35,6 +35,9 @@ class SchedulerSimTest {
         world.copiesLost = dice.nextInt(3) == 0 ? 0.3 : 0;
         world.comingMillis = dice.nextInt(3) == 0 ? 1000 : 0;
         world.pages = dice.nextBoolean() ? 12 + dice.nextInt(12) : 1000;
+        world.snapshotPages = seed % 2 == 0 ? 0 : 1 + dice.nextInt(3);
+        world.pages += SnapshotPlan.LEAST_STATES * world.snapshotPages;
+        world.guessMicros = seed % 3 == 0 ? 100 : 0;
         world.start();
         int requests = 1 + dice.nextInt(10);
         List<Integer> common = world.randomPrompt(40);

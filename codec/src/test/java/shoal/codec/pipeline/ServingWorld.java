@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import shoal.codec.base.Epoch;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
@@ -31,6 +33,14 @@ final class ServingWorld {
     final Map<Long, Answer> answers = new HashMap<>();
     final List<Integer> batchSizes = new ArrayList<>();
     int pages = 1 << 20;
+
+    /** The pages that a snapshot takes; 0 for a model that needs none. */
+    int snapshotPages;
+
+    /** What the draft block takes for one guess; 0 for a model without one. */
+    int guessMicros;
+
+    int frameTokens = BatchHead.MAX_TOKENS;
     int fixedMicros = 1000;
     int tokenMicros = 100;
 
@@ -77,6 +87,8 @@ final class ServingWorld {
     private final Set<Integer> underWay = new HashSet<>();
     private Epoch epoch = Epoch.FIRST;
     private final Map<Long, List<Integer>> expected = new HashMap<>();
+    private final List<StageModel> everyMachine = new ArrayList<>();
+    private final Map<Integer, BatchHead> heads = new HashMap<>();
     private boolean recovering;
     private boolean proven;
 
@@ -133,10 +145,45 @@ final class ServingWorld {
         return new int[0];
     }
 
+    /** The second of four stages has attention layers only. */
+    private StageModel machine(int slot) {
+        var machine = new StageModel(slot, stages, logBytes);
+        machine.recurrent = snapshotPages > 0 && (slot != 1 || stages < 4);
+        everyMachine.add(machine);
+        return machine;
+    }
+
+    int refusals() {
+        return everyMachine.stream().mapToInt(machine -> machine.refusals).sum();
+    }
+
+    /** Adds what the last stage's draft block would. */
+    private Frame.TokensSampled withGuesses(Frame.TokensSampled result) {
+        var guesses = new ArrayList<Frame.Guess>();
+        for (Slice slice : heads.get(result.microBatch()).slices()) {
+            if (slice.guesses() > 0) {
+                Answer answer = answers.get(slice.session());
+                int[] tokens = Stream.of(
+                                answer.request.tokens().stream(),
+                                answer.tokens.stream(),
+                                result.tokens().stream()
+                                        .filter(token -> token.session() == slice.session())
+                                        .map(Frame.SampledToken::token))
+                        .flatMapToInt(part -> part.mapToInt(Integer::intValue))
+                        .toArray();
+                int[] guessed = Arrays.copyOf(guess(tokens, slice.guesses()), slice.guesses());
+                guesses.add(new Frame.Guess(
+                        slice.session(), Arrays.stream(guessed).boxed().toList()));
+            }
+        }
+        return new Frame.TokensSampled(
+                result.pipeline(), result.epoch(), result.microBatch(), result.busyMicros(), result.tokens(), guesses);
+    }
+
     /** All stages come up. */
     void start() {
         for (int slot = 0; slot < stages; slot++) {
-            machines[slot] = new StageModel(slot, stages, logBytes);
+            machines[slot] = machine(slot);
         }
         join(all(), Map.of());
     }
@@ -223,7 +270,7 @@ final class ServingWorld {
             var held = new HashMap<Integer, CopiedPages>();
             for (int slot = 0; slot < stages; slot++) {
                 if (!machines[slot].alive) {
-                    var successor = new StageModel(slot, stages, logBytes);
+                    var successor = machine(slot);
                     held.put(slot, copies(machines[slot], successor));
                     machines[slot] = successor;
                     busyUntil[slot] = simulation.nowNanos() + 1_000_000L * random.nextInt(comingMillis + 1);
@@ -245,6 +292,7 @@ final class ServingWorld {
                 pages++;
             }
             if (pages > 0) {
+                pages = dead.recurrent ? inputs.size() / StageModel.PAGE : pages;
                 told.put(session, pages * StageModel.PAGE);
                 if (random.nextDouble() >= copiesLost) {
                     held.put(session, inputs.subList(0, pages * StageModel.PAGE));
@@ -261,7 +309,15 @@ final class ServingWorld {
         for (StageModel machine : machines) {
             machine.join(epoch);
         }
-        driver.feed(new Scheduler.Input.Ready(epoch, stages, pages, fresh, held, tried));
+        var traits = new StageTraits(
+                snapshotPages == 0
+                        ? List.of()
+                        : Arrays.stream(machines)
+                                .map(machine -> new StageTraits.Room(pages, machine.recurrent ? snapshotPages : 0))
+                                .toList(),
+                frameTokens,
+                guessMicros > 0);
+        driver.feed(new Scheduler.Input.Ready(epoch, stages, pages, fresh, held, tried, traits));
     }
 
     private void carryOut(Scheduler.Effect effect) {
@@ -310,10 +366,14 @@ final class ServingWorld {
 
     private void sent(BatchHead head, int tokens) {
         underWay.add(head.number());
+        heads.put(head.number(), head);
+        assertTrue(head.tokenCount() <= frameTokens, "a frame is too large");
         mostUnderWay = Math.max(mostUnderWay, underWay.size());
         Set<Long> named = new HashSet<>();
         for (Slice slice : head.slices()) {
             assertTrue(named.add(slice.session()), "a sequence is twice in a micro-batch");
+            assertTrue(snapshotPages > 0 || slice.snapshots().isEmpty(), "older nodes know no snapshots");
+            assertTrue(guessMicros > 0 || slice.guesses() == 0, "older nodes know no guesses");
             Answer answer = answers.get(slice.session());
             assertTrue(answer == null || !answer.isOver(), "work for a generation that is over");
         }
@@ -363,6 +423,7 @@ final class ServingWorld {
     private int micros(BatchHead head) {
         double micros = fixedMicros;
         for (Slice slice : head.slices()) {
+            micros += head.stage() == stages - 1 ? slice.guesses() * guessMicros : 0;
             micros += slice.tokenCount() * (tokenMicros + attentionMicros * (slice.firstPosition() + slice.end()) / 2);
         }
         return (int) (noise == 0 ? micros : micros * (1 + random.nextDouble(noise)));
@@ -376,7 +437,7 @@ final class ServingWorld {
                     switch (frame) {
                         case Frame.TokensSampled result -> {
                             underWay.remove(result.microBatch());
-                            driver.feed(new Scheduler.Input.Done(result));
+                            driver.feed(new Scheduler.Input.Done(withGuesses(result)));
                             slowStages += pace.look(scheduler.load()).size();
                         }
                         case Frame.StageFailed failure -> {
@@ -421,7 +482,7 @@ final class ServingWorld {
         }
         assertEquals(0, scheduler.size(), about);
         int kept = scheduler.kept();
-        assertTrue(kept > 0 || scheduler.pagesUsed() == 0, about + ": pages are left");
+        assertTrue(kept > 0 || scheduler.pagesUsed() + scheduler.statesUsed() == 0, about + ": pages are left");
         for (StageModel machine : machines) {
             assertTrue(
                     machine.sessions().size() <= kept,

@@ -1,8 +1,11 @@
 package shoal.codec.pipeline;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -32,6 +35,17 @@ final class StageModel {
     boolean alive = true;
     boolean knowsScoring = true;
     int batches;
+
+    /** Whether it can go back only to snapshots. */
+    boolean recurrent;
+
+    /** Micro-batches that it refused only for want of a snapshot. */
+    int refusals;
+
+    /** The most live states and snapshots that it held at once. */
+    int mostStates;
+
+    private final Map<Long, Set<Integer>> snapshots = new HashMap<>();
 
     /** What it was sent of the stage that it stands by for: inputs of each session. */
     Map<Long, List<Long>> shelf = Map.of();
@@ -117,6 +131,7 @@ final class StageModel {
             case Frame.Release release ->
                 ledger.release(release).forEach(session -> {
                     inputs.remove(session);
+                    snapshots.remove(session);
                     opened.remove(session);
                     histories.remove(session);
                     log.drop(session);
@@ -161,8 +176,9 @@ final class StageModel {
             Consumer<Frame> toCoordinator) {
         batches++;
         head.slices().stream().filter(Slice::copied).forEach(this::takeUp);
-        List<Long> lacking = ledger.lacking(head);
+        List<Long> lacking = ledger.lacking(head, this::resumes);
         if (!lacking.isEmpty()) {
+            refusals += ledger.lacking(head).isEmpty() ? 1 : 0;
             toCoordinator.accept(failed(head, lacking, "earlier positions are missing"));
             return;
         }
@@ -176,6 +192,7 @@ final class StageModel {
                 log.fork(slice.parent(), slice.session(), slice.firstPosition());
             }
             own.subList(slice.firstPosition(), own.size()).clear();
+            snapshot(slice);
             int from = out.position();
             for (int i = 0; i < slice.tokenCount(); i++) {
                 out.putLong(append(slot, own, rows.get(row++)));
@@ -199,9 +216,28 @@ final class StageModel {
         }
     }
 
+    private boolean resumes(long session, int position) {
+        return !recurrent
+                || inputs.get(session).size() == position
+                || snapshots.getOrDefault(session, Set.of()).contains(position);
+    }
+
+    private void snapshot(Slice slice) {
+        assertTrue(
+                slice.snapshots().size() <= SnapshotPlan.MOST + slice.drafted().size(), slice::toString);
+        Set<Integer> before = snapshots.getOrDefault(slice.parent() == 0 ? slice.session() : slice.parent(), Set.of());
+        var after = new HashSet<>(slice.snapshots());
+        after.removeIf(length -> length < slice.firstPosition() && !before.contains(length));
+        snapshots.put(slice.session(), after);
+        mostStates = Math.max(
+                mostStates,
+                snapshots.values().stream().mapToInt(held -> 1 + held.size()).sum());
+    }
+
     private void takeUp(Slice slice) {
         List<Long> held = shelf.getOrDefault(slice.session(), List.of());
-        if (ledger.length(slice.session()) < slice.firstPosition() && held.size() >= slice.firstPosition()) {
+        if (ledger.length(slice.session()) < slice.firstPosition()
+                && (recurrent ? held.size() == slice.firstPosition() : held.size() >= slice.firstPosition())) {
             inputs.put(slice.session(), new ArrayList<>(held.subList(0, slice.firstPosition())));
             ledger.takenUp(slice.session(), slice.firstPosition());
         }
@@ -211,7 +247,12 @@ final class StageModel {
     Map<Long, List<Long>> copy() {
         var copy = new HashMap<Long, List<Long>>();
         inputs.forEach((session, all) -> {
-            int positions = ledger.confirmed(session) / PAGE * PAGE;
+            int confirmed = ledger.confirmed(session);
+            int positions = !recurrent
+                    ? confirmed / PAGE * PAGE
+                    : snapshots.getOrDefault(session, Set.of()).stream()
+                            .filter(length -> length <= confirmed && length % SnapshotPlan.CHECKPOINT == 0)
+                            .reduce(0, Math::max);
             if (positions > 0) {
                 copy.put(session, List.copyOf(all.subList(0, positions)));
             }

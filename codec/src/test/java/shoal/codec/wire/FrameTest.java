@@ -128,6 +128,21 @@ class FrameTest {
                 new Frame.KeyValues(5, HASH, new LayerRange(3, 7), -5, 32, 16, "lanes-16", buffer(1000)),
                 new Frame.CopyTo(5, new Epoch(3), 1, CONTACT),
                 new Frame.CopyTo(5, new Epoch(3), 1, null),
+                new Frame.SnapshotPart(
+                        5, HASH, new LayerRange(3, 7), -5, 256, 3L << 30, 5L << 29, "lanes-16", buffer(1000)),
+                new Frame.TokenBatch(
+                        new BatchHead(
+                                5,
+                                Epoch.FIRST,
+                                9,
+                                0,
+                                3,
+                                List.of(new Slice(5, 32, 1, true)
+                                        .withDraft(List.of(8), 2)
+                                        .withSnapshots(List.of(16, 33)))),
+                        List.of(7, 8)),
+                new Frame.TokensSampled(
+                        5, Epoch.FIRST, 9, List.of(), List.of(), List.of(new Frame.Guess(5, List.of(1, 2)))),
                 new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
                 new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 1, List.of(2), 512, true), buffer(256)),
                 new Frame.Embedded(5, new Epoch(3), 9, buffer(128)),

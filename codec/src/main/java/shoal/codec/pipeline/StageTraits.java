@@ -1,0 +1,25 @@
+package shoal.codec.pipeline;
+
+import static shoal.codec.base.Bounds.requireRange;
+
+import java.util.List;
+import shoal.codec.wire.BatchHead;
+
+/**
+ * What the stages of a pipeline need and offer beyond pages of keys and values.
+ *
+ * @param rooms of each stage, if the memory of any cannot be cut at every position; otherwise empty
+ * @param mostTokens that fit one frame at the widest cut
+ * @param draftBlock whether the last stage can guess tokens ahead
+ */
+public record StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) {
+    public static final StageTraits PLAIN = new StageTraits(List.of(), BatchHead.MAX_TOKENS, false);
+
+    public StageTraits {
+        rooms = List.copyOf(rooms);
+        requireRange("tokens of a frame", mostTokens, Sequence.MOST_CATCH_UP, BatchHead.MAX_TOKENS);
+    }
+
+    /** One stage's memory. @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has none */
+    public record Room(int pages, int snapshotPages) {}
+}
