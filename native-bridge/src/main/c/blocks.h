@@ -9,7 +9,7 @@
 /* As GGUF numbers them. */
 enum {
     F32 = 0, F16 = 1, Q4_0 = 2, Q4_1 = 3, Q5_0 = 6, Q5_1 = 7, Q8_0 = 8, Q2_K = 10, Q3_K = 11, Q4_K = 12, Q5_K = 13, Q6_K = 14,
-    IQ4_NL = 20, IQ4_XS = 23, BF16 = 30, MXFP4 = 39
+    IQ2_XXS = 16, IQ2_XS = 17, IQ3_XXS = 18, IQ1_S = 19, IQ4_NL = 20, IQ3_S = 21, IQ2_S = 22, IQ4_XS = 23, IQ1_M = 29, BF16 = 30, MXFP4 = 39
 };
 
 /* Everything here is called with a constant type, and comes down to that type's few instructions. */
@@ -28,23 +28,35 @@ INLINE int type_bytes(int type) {
         case Q6_K: return 210;
         case IQ4_NL: return 18;
         case IQ4_XS: return 136;
+        case IQ3_S: return 110;
+        case IQ3_XXS: return 98;
+        case IQ2_S: return 82;
+        case IQ2_XS: return 74;
+        case IQ2_XXS: return 66;
+        case IQ1_M: return 56;
+        case IQ1_S: return 50;
         default: return 17; /* MXFP4 */
     }
 }
 
 /* Blocks of 32 in a block of the type. */
-INLINE int type_parts(int type) {
-    return type == Q2_K || type == Q3_K || type == Q4_K || type == Q5_K || type == Q6_K || type == IQ4_XS ? 8 : 1;
-}
+INLINE int type_parts(int type) { return type_bytes(type) > type_bytes(Q8_0) ? 8 : 1; }
 
 /* Whether activations are scaled by powers of two for a type: those in blocks of 256. ActivationScale.java says why. */
 INLINE int takes_powers(int type) { return type_parts(type) == 8; }
 
-/* Whether levels are read as signed bytes; else they are 0..63 and zero_level is taken away. */
+/* Whether levels are read as signed bytes; else they are 0..127 and zero_level is taken away. */
 INLINE int is_signed(int type) { return type == Q8_0 || type == IQ4_NL || type == IQ4_XS || type == MXFP4; }
 
 INLINE int zero_level(int type) {
-    return type == Q4_0 ? 8 : type == Q5_0 ? 16 : type == Q6_K ? 32 : type == Q3_K ? 4 : 0;
+    switch (type) {
+        case Q3_K: return 4;
+        case Q4_0: return 8;
+        case Q5_0: case IQ3_S: case IQ1_M: return 16;
+        case Q6_K: case IQ3_XXS: return 32;
+        case IQ2_XXS: case IQ2_XS: return 64;
+        default: return 0;
+    }
 }
 
 /* Bits of a level as it is read; 8 where levels are signed. */
@@ -53,14 +65,15 @@ INLINE int level_bits(int type) {
         case Q2_K: return 2;
         case Q3_K: return 3;
         case Q4_0: case Q4_1: case Q4_K: return 4;
-        case Q5_0: case Q5_1: case Q5_K: return 5;
-        case Q6_K: return 6;
+        case Q5_0: case Q5_1: case Q5_K: case IQ3_S: case IQ1_M: return 5;
+        case Q6_K: case IQ3_XXS: return 6;
+        case IQ2_XXS: case IQ2_XS: return 7;
         default: return 8;
     }
 }
 
 /* Whether the halves of a block each have an integer scale. */
-INLINE int has_halves(int type) { return type == Q2_K || type == Q3_K || type == Q6_K; }
+INLINE int has_halves(int type) { return type == Q2_K || type == Q3_K || type == Q6_K || type == IQ2_XS || type == IQ2_S || type == IQ1_M; }
 
 /* Whether a constant is added. Q2_K's has an integer factor per half. */
 INLINE int has_constant(int type) {
@@ -81,6 +94,9 @@ INLINE uint32_t word_at(const uint8_t *p) {
 
 INLINE __m256i load32(const uint8_t *p) { return _mm256_loadu_si256((const __m256i *)p); }
 INLINE __m128i load16(const uint8_t *p) { return _mm_loadu_si128((const __m128i *)p); }
+
+/* 16 bytes of p and 16 of q. */
+INLINE __m256i load_two(const uint8_t *p, const uint8_t *q) { return _mm256_set_m128i(load16(q), load16(p)); }
 
 /* Bits by..by+7 of each byte below mask. */
 INLINE __m256i bits_of(__m256i bytes, int by, int mask) {

@@ -43,7 +43,7 @@ target=$out/$os-$arch/$library
 
 # No contraction: a product and a sum are one rounding only where the source says fma.
 flags="-std=gnu11 ${OPTIMISE:--O3} -fPIC -fvisibility=hidden -ffp-contract=off -fno-math-errno -Wall -Wextra -Werror=implicit-function-declaration"
-stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh | cksum; "$cc" --version 2>/dev/null | head -n 1)
+stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh "$here"/../kernels/codebooks.h | cksum; "$cc" --version 2>/dev/null | head -n 1)
 if [ -f "$target" ] && [ "$(cat "$work/stamp" 2>/dev/null)" = "$stamp" ]; then
   others
   exit 0

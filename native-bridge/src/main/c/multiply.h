@@ -7,6 +7,8 @@
 #include "rows.h"
 #include "shoal.h"
 
+#include "coded_products.h" /* builds on panels.h and rows.h */
+
 static void pack(const float *x, int width, int tokens, int from, int to, int powers, void *packed) {
     if (tokens < PANEL_TOKENS) {
         pack_rows(x, width, from, to, powers, packed);
@@ -31,17 +33,20 @@ static void pack(const float *x, int width, int tokens, int from, int to, int po
 #define ROWS_OF_FOUR(T)
 #define WHILE_ROWS_OF_FOUR(T)
 #endif
+#define PANELS_OF(T)                                                                                                               \
+    static __attribute__((noinline)) void panels_##T(struct packer packer, const uint8_t *w, int rows, int columns, const void *x, \
+                                                     int tokens, float *out, int stride, uint8_t *scratch) {                       \
+        multiply_panels(T, packer, w, rows, columns, x, tokens, out, stride, scratch);                                             \
+    }
 #define OF_TYPE(T)                                                                                                                 \
     ROWS_OF_FOUR(T)                                                                                                                \
     ROWS_OF(T, 2)                                                                                                                  \
     ROWS_OF(T, 1)                                                                                                                  \
-    static __attribute__((noinline)) void panels_##T(const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, \
-                                                     int stride, uint8_t *scratch) {                                               \
-        multiply_panels(T, w, rows, columns, x, tokens, out, stride, scratch);                                                     \
-    }                                                                                                                              \
+    PANELS_OF(T)                                                                                                                   \
+    static void pack_##T(const uint8_t *w, int count, int blocks, uint8_t *panel) { pack_panel(T, w, count, blocks, panel); }      \
     static void multiply_##T(const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int stride, uint8_t *scratch) { \
         if (tokens >= PANEL_TOKENS) {                                                                                              \
-            panels_##T(w, rows, columns, x, tokens, out, stride, scratch);                                                         \
+            panels_##T((struct packer){type_bytes(T), pack_##T}, w, rows, columns, x, tokens, out, stride, scratch);               \
             return;                                                                                                                \
         }                                                                                                                          \
         const uint8_t *of_token = x;                                                                                               \
@@ -54,16 +59,47 @@ static void pack(const float *x, int width, int tokens, int from, int to, int po
 
 ALL_TYPES(OF_TYPE)
 
+/* Coded types share the panels of another type wherever that costs no speed, which keeps the build short. */
+#if SPLIT_SIGNS
+PANELS_OF(IQ3_S) PANELS_OF(IQ3_XXS) PANELS_OF(IQ2_XS) PANELS_OF(IQ2_XXS) PANELS_OF(IQ1_M)
+#define CODED_TYPES(DO) \
+    DO(IQ3_S, IQ3_S) DO(IQ3_XXS, IQ3_XXS) DO(IQ2_S, IQ2_XS) DO(IQ2_XS, IQ2_XS) DO(IQ2_XXS, IQ2_XXS) DO(IQ1_M, IQ1_M) DO(IQ1_S, IQ3_S)
+#else
+#define CODED_TYPES(DO) \
+    DO(IQ3_S, IQ4_XS) DO(IQ3_XXS, IQ4_XS) DO(IQ2_S, Q6_K) DO(IQ2_XS, Q6_K) DO(IQ2_XXS, IQ4_XS) DO(IQ1_M, Q6_K) DO(IQ1_S, IQ4_XS)
+#endif
+
+#define OF_CODED_TYPE(T, PANEL)                                                                                                    \
+    static void pack_##T(const uint8_t *w, int count, int blocks, uint8_t *panel) {                                                \
+        pack_coded_panel(T, PANEL, w, count, blocks, panel);                                                                       \
+    }                                                                                                                              \
+    static __attribute__((noinline)) void multiply_##T(const uint8_t *w, int rows, int columns, const uint8_t *x, int tokens,      \
+                                                       float *out, int stride, uint8_t *scratch) {                                 \
+        if (tokens >= PANEL_TOKENS) {                                                                                              \
+            panels_##PANEL((struct packer){type_bytes(T), pack_##T}, w, rows, columns, x, tokens, out, stride, scratch);           \
+            return;                                                                                                                \
+        }                                                                                                                          \
+        _Pragma("GCC unroll 1") for (; tokens >= 2; tokens -= 2, x += 2 * token_bytes(columns), out += 2 * (size_t)stride) {       \
+            multiply_coded_rows(T, 2, w, rows, columns, x, out, stride, scratch);                                                  \
+        }                                                                                                                          \
+        if (tokens == 1) {                                                                                                         \
+            multiply_coded_rows(T, 1, w, rows, columns, x, out, stride, scratch);                                                  \
+        }                                                                                                                          \
+    }
+
+CODED_TYPES(OF_CODED_TYPE)
+
 static int multiply(int type, const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int out_stride,
                     uint8_t *scratch) {
     switch (type) {
         case F32: multiply_floats(F32, w, rows, columns, x, tokens, out, out_stride); return 0;
         case F16: multiply_floats(F16, w, rows, columns, x, tokens, out, out_stride); return 0;
         case BF16: multiply_floats(BF16, w, rows, columns, x, tokens, out, out_stride); return 0;
-#define CASE(T)                                                                                                                    \
+#define CASE(T, ...)                                                                                                               \
     case T: multiply_##T(w, rows, columns, x, tokens, out, out_stride, scratch);                                                   \
         return 0;
         ALL_TYPES(CASE)
+        CODED_TYPES(CASE)
         default: return 1;
     }
 }

@@ -58,6 +58,7 @@ NEON_INLINE void _mm256_maskstore_ps(float *p, __m256i mask, __m256 x) {
 }
 NEON_INLINE __m128i _mm_setzero_si128(void) { return vdupq_n_u8(0); }
 NEON_INLINE __m128i _mm_set1_epi8(char x) { return vdupq_n_u8((uint8_t)x); }
+NEON_INLINE __m128i _mm_set1_epi16(short x) { return vreinterpretq_u8_s16(vdupq_n_s16(x)); }
 NEON_INLINE __m128i _mm_set1_epi32(int x) { return BYTES_OF(vdupq_n_s32(x)); }
 NEON_INLINE __m128i _mm_set_epi64x(long long high, long long low) {
     return vreinterpretq_u8_u64(vcombine_u64(vcreate_u64((uint64_t)low), vcreate_u64((uint64_t)high)));
@@ -132,6 +133,19 @@ NEON_INLINE __m256 _mm256_moveldup_ps(__m256 x) { return (__m256){vtrn1q_f32(x.a
 NEON_INLINE __m128i _mm_blend_epi16(__m128i x, __m128i y, int which) {
     return vbslq_u8(vreinterpretq_u8_u16(vtstq_u16(vdupq_n_u16((uint16_t)which), (uint16x8_t){1, 2, 4, 8, 16, 32, 64, 128})), y, x);
 }
+NEON_INLINE __m128i words_chosen(__m128i x, __m128i y, int which) {
+    uint32x4_t mask = {-(which & 1), -(which >> 1 & 1), -(which >> 2 & 1), -(which >> 3 & 1)};
+    return which == 0 ? x : which == 15 ? y : vbslq_u8(vreinterpretq_u8_u32(mask), y, x);
+}
+NEON_INLINE __m256i _mm256_blend_epi32(__m256i x, __m256i y, int which) {
+    return (__m256i){words_chosen(x.a, y.a, which & 15), words_chosen(x.b, y.b, which >> 4)};
+}
+/* The even (0x88) or the odd (0xdd) lanes. */
+NEON_INLINE __m256 _mm256_shuffle_ps(__m256 x, __m256 y, int which) {
+    return which == 0x88 ? (__m256){vuzp1q_f32(x.a, y.a), vuzp1q_f32(x.b, y.b)} : (__m256){vuzp2q_f32(x.a, y.a), vuzp2q_f32(x.b, y.b)};
+}
+PAIR2(_mm256_unpacklo_epi8, vzip1q_u8)
+PAIR2(_mm256_unpackhi_epi8, vzip2q_u8)
 
 /* Integers. */
 #define INTS2(NAME, OP) \
@@ -162,6 +176,13 @@ NEON_INLINE __m256i _mm256_packs_epi32(__m256i x, __m256i y) { return (__m256i){
 NEON_INLINE __m128i _mm_packs_epi16(__m128i x, __m128i y) {
     return vreinterpretq_u8_s8(vcombine_s8(vqmovn_s16(vreinterpretq_s16_u8(x)), vqmovn_s16(vreinterpretq_s16_u8(y))));
 }
+PAIR2(_mm256_packs_epi16, _mm_packs_epi16)
+NEON_INLINE __m256i _mm256_cvtepi16_epi32(__m128i x) { return wide_signed(vreinterpretq_s16_u8(x)); }
+NEON_INLINE __m256i _mm256_cvtepu8_epi16(__m128i x) { return (__m256i){vzip1q_u8(x, vdupq_n_u8(0)), vzip2q_u8(x, vdupq_n_u8(0))}; }
+NEON_INLINE __m256i _mm256_cvtepu8_epi32(__m128i x) { return _mm256_cvtepi16_epi32(_mm256_cvtepu8_epi16(x).a); }
+/* No byte of y is zero. */
+NEON_INLINE __m128i negated_by(__m128i x, __m128i y) { return vbslq_u8(vcltzq_s8(vreinterpretq_s8_u8(y)), vsubq_u8(vdupq_n_u8(0), x), x); }
+PAIR2(_mm256_sign_epi8, negated_by)
 /* Quarters 0 2 1 3 (0xd8). */
 NEON_INLINE __m256i _mm256_permute4x64_epi64(__m256i x, int which) {
     (void)which;

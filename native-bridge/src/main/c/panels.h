@@ -305,11 +305,17 @@ INLINE void panel_of_tile(int type, int size, const uint8_t *panel, size_t apart
 #undef SIZE
 }
 
-INLINE void multiply_panels(int type, const uint8_t *w, int rows, int columns, const uint8_t *x, int tokens, float *out,
-                            int out_stride, uint8_t *scratch) {
+/* How the weights are stored: bytes of a block, and what packs them as pack_panel does. */
+struct packer {
+    int block_bytes;
+    void (*pack)(const uint8_t *w, int count, int blocks, uint8_t *panel);
+};
+
+INLINE void multiply_panels(int type, struct packer packer, const uint8_t *w, int rows, int columns, const uint8_t *x, int tokens,
+                            float *out, int out_stride, uint8_t *scratch) {
     enum { GROUP = PANELS * PANEL_ROWS };
     int blocks = columns / BLOCK, tiles = tile_count(tokens, TILE);
-    size_t row_bytes = (size_t)(blocks / type_parts(type)) * type_bytes(type);
+    size_t row_bytes = (size_t)(blocks / type_parts(type)) * packer.block_bytes;
     size_t panel_bytes = (size_t)blocks * panel_block_bytes(type);
     size_t lines = ROWS_AT_ONCE * row_bytes / 64 + 1, steps = 2 * (size_t)blocks * tiles;
     for (int from = 0; from < rows; from += ROWS_AT_ONCE) {
@@ -317,7 +323,7 @@ INLINE void multiply_panels(int type, const uint8_t *w, int rows, int columns, c
         struct ahead ahead = {(const char *)w + (from + here) * row_bytes, (int)((lines + steps - 1) / steps)};
         const char *end = ahead.at + here * row_bytes;
         for (int r = 0; r < here; r += PANEL_ROWS) {
-            pack_panel(type, w + (from + r) * row_bytes, here - r < PANEL_ROWS ? here - r : PANEL_ROWS, blocks,
+            packer.pack(w + (from + r) * row_bytes, here - r < PANEL_ROWS ? here - r : PANEL_ROWS, blocks,
                 scratch + r / PANEL_ROWS * panel_bytes);
         }
         for (int i = 0; i < tiles; i++) {

@@ -5,9 +5,6 @@
 /* Whether a type's levels come in quads (activations.h): a register then has the same half of two blocks. */
 INLINE int in_quads(int type) { return type == Q4_0 || type == Q4_1 || type == Q5_0 || type == Q5_1 || type == Q4_K; }
 
-/* 16 bytes of p and 16 of q. */
-INLINE __m256i load_two(const uint8_t *p, const uint8_t *q) { return _mm256_set_m128i(load16(q), load16(p)); }
-
 /* The levels of one half of blocks b and b + 2 of those at p. */
 INLINE __m256i levels_of_pair(int type, const uint8_t *p, int b, int half) {
     if (type == Q4_K) { /* A byte has levels of two blocks. */

@@ -69,6 +69,11 @@ struct attention {
     const float *sinks;
 };
 
+/* The entries of kernels/codebooks.h as unsigned levels: magnitudes, or in IQ1 8 times the digit. */
+extern __attribute__((visibility("hidden"))) struct codebooks {
+    uint8_t iq1[2048 * 8], iq2_xxs[256 * 8], iq2_xs[512 * 8], iq2_s[1024 * 8], iq3_xxs[256 * 4], iq3_s[512 * 4];
+} shoal_codebooks;
+
 /* One level's functions. */
 struct level {
     void (*pack)(const float *x, int width, int tokens, int from, int to, int powers, void *packed);

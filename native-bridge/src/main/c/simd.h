@@ -15,6 +15,13 @@
 
 #define INLINE static inline __attribute__((always_inline))
 
+/* Lane i += i + 4, then + 2, + 1. */
+INLINE float tree_of_eight(__m256 b) {
+    __m128 c = _mm_add_ps(_mm256_castps256_ps128(b), _mm256_extractf128_ps(b, 1));
+    c = _mm_add_ps(c, _mm_movehl_ps(c, c));
+    return _mm_cvtss_f32(_mm_add_ss(c, _mm_movehdup_ps(c)));
+}
+
 #ifdef __AVX512F__
 
 typedef struct { __m512 v; } f16s;  /* sixteen floats */
@@ -104,12 +111,7 @@ INLINE void columns_of_rows(const uint8_t *const rows[16], size_t at, i16s out[4
 }
 
 /* Lane i += i + 8, then + 4, + 2, + 1. */
-INLINE float f_tree(f16s a) {
-    __m256 b = _mm256_add_ps(_mm512_castps512_ps256(a.v), _mm512_extractf32x8_ps(a.v, 1));
-    __m128 c = _mm_add_ps(_mm256_castps256_ps128(b), _mm256_extractf128_ps(b, 1));
-    c = _mm_add_ps(c, _mm_movehl_ps(c, c));
-    return _mm_cvtss_f32(_mm_add_ss(c, _mm_movehdup_ps(c)));
-}
+INLINE float f_tree(f16s a) { return tree_of_eight(_mm256_add_ps(_mm512_castps512_ps256(a.v), _mm512_extractf32x8_ps(a.v, 1))); }
 
 #else
 
@@ -246,12 +248,7 @@ INLINE void columns_of_rows(const uint8_t *const rows[16], size_t at, i16s out[4
 }
 
 /* Lane i += i + 8, then + 4, + 2, + 1. */
-INLINE float f_tree(f16s a) {
-    __m256 b = _mm256_add_ps(a.a, a.b);
-    __m128 c = _mm_add_ps(_mm256_castps256_ps128(b), _mm256_extractf128_ps(b, 1));
-    c = _mm_add_ps(c, _mm_movehl_ps(c, c));
-    return _mm_cvtss_f32(_mm_add_ss(c, _mm_movehdup_ps(c)));
-}
+INLINE float f_tree(f16s a) { return tree_of_eight(_mm256_add_ps(a.a, a.b)); }
 
 #endif
 
@@ -307,6 +304,12 @@ INLINE __m256i widened(__m256i a) { return _mm256_madd_epi16(a, _mm256_set1_epi1
 /* Adds products number j of those up to last, of weights with so many bits, to sum; narrow: what of them is still in 16 bits. */
 INLINE void dot4_narrow(int bits, int j, int last, __m256i *sum, __m256i *narrow, __m256i weights, __m256i x) {
     int together = sums_in_16(bits);
+#if SPLIT_SIGNS
+    if (bits == 7) {
+        *sum = now(_mm256_add_epi32(*sum, widened(sums_of_two(weights, x))));
+        return;
+    }
+#endif
     if (together == 1) {
         *sum = dot4(*sum, weights, x);
         return;

@@ -136,7 +136,7 @@ KERNEL void nvidia_three(THREE_PARAMETERS) {
 /* Room for so many parts and what lies beside them, up to the next boundaries of 16 bytes. */
 #define ROOM(parts) ((PARTS_BYTES(parts) + 30) / 16 * 16)
 
-#if defined(TYPE_Q2_K) || defined(TYPE_Q3_K) || defined(TYPE_Q6_K)
+#if defined(TYPE_Q2_K) || defined(TYPE_Q3_K) || defined(TYPE_Q6_K) || defined(TYPE_IQ2_S) || defined(TYPE_IQ2_XS) || defined(TYPE_IQ1_M)
 /* Both halves of 16 have a scale of their own. */
 #define HAS_HALVES
 #endif

@@ -245,6 +245,126 @@ FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *pa
 }
 #endif
 
+#elif defined(CODEBOOK_IQ1) /* Only the types that have a codebook are compiled with codebooks.h. */
+#define BLOCK_PARTS 8
+#if defined(TYPE_IQ3_S)
+#define BLOCK_BYTES 110
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ3_S};
+#elif defined(TYPE_IQ3_XXS)
+#define BLOCK_BYTES 98
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ3_XXS};
+#elif defined(TYPE_IQ2_S)
+#define BLOCK_BYTES 82
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ2_S};
+#elif defined(TYPE_IQ2_XS)
+#define BLOCK_BYTES 74
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ2_XS};
+#elif defined(TYPE_IQ2_XXS)
+#define BLOCK_BYTES 66
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ2_XXS};
+#elif defined(TYPE_IQ1_M)
+#define BLOCK_BYTES 56
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ1};
+#elif defined(TYPE_IQ1_S)
+#define BLOCK_BYTES 50
+CONSTANT ushort CODEBOOK[] = {CODEBOOK_IQ1};
+#endif
+
+FUNCTION uint short_at(GLOBAL const uchar *at) { return *(GLOBAL const ushort *)at; }
+
+/* Seven sign bits, and an eighth that makes their count even. */
+FUNCTION uint with_parity(uint bits) {
+    uint seven = bits & 127u;
+    return seven | (0x6996u >> ((seven ^ seven >> 4) & 15u) & 1u) << 7;
+}
+
+/* Negates the bytes, none of them zero, whose bits are set in signs from bit first on. */
+FUNCTION uint with_signs(uint magnitudes, uint signs, int first) {
+    uint ones = spread(signs, first);
+    return (magnitudes ^ ones * 255u) + ones;
+}
+
+/* Digits 4 side to 4 side + 3 of an entry of eight, one in each byte. */
+FUNCTION uint digits_of(uint index, int side) {
+    uint four = (uint)CODEBOOK[index] >> 8 * side & 255u;
+    four |= four << 12;
+    return (four | four << 6) & 0x03030303u;
+}
+
+FUNCTION uint iq2_levels(uint index, uint signs, int side) {
+    uint digits = digits_of(index, side);
+    return with_signs(0x08080808u + 17u * digits + (digits >> 1 & 0x01010101u), signs, 4 * side);
+}
+
+/* The levels plus 9. */
+FUNCTION uint iq1_levels(uint index, uint shifted_down, int side) { return 8u * digits_of(index, side) + (shifted_down ? 0u : 0x02020202u); }
+
+FUNCTION uint iq3_digits(uint index) {
+    uint four = CODEBOOK[index];
+    four = (four | four << 8) & 0x00ff00ffu;
+    return (four | four << 4) & 0x07070707u;
+}
+
+FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *part) {
+#if defined(TYPE_IQ3_S)
+    uint signs = word2(block + 74 + 4 * index);
+    part->d = HALF_AT(block) * (float)(2 * (block[106 + index / 2] >> 4 * (index % 2) & 15) + 1);
+    for (int k = 0; k < 8; k++) {
+        uint digits = iq3_digits(block[2 + 8 * index + k] | (block[66 + index] >> k & 1) << 8);
+        words[k] = with_signs(2u * digits + 0x01010101u, signs, 4 * k);
+    }
+#elif defined(TYPE_IQ3_XXS)
+    uint signs = word2(block + 66 + 4 * index);
+    part->d = HALF_AT(block) * 0.5f * (float)(2u * (signs >> 28) + 1u);
+    for (int k = 0; k < 8; k++) {
+        uint digits = iq3_digits(block[2 + 8 * index + k]);
+        uint sevens = (digits + 0x01010101u) >> 3 & 0x01010101u;
+        words[k] = with_signs(4u * digits + 0x02020202u + sevens, with_parity(signs >> 7 * (k / 2)), 4 * (k % 2));
+    }
+#elif defined(TYPE_IQ2_S) || defined(TYPE_IQ2_XS)
+    int scales = block[BLOCK_BYTES - 8 + index];
+    part->d = HALF_AT(block) * 0.125f;
+    part->s0 = 2 * (scales & 15) + 1;
+    part->s1 = 2 * (scales >> 4) + 1;
+    for (int k = 0; k < 8; k++) {
+        int group = 4 * index + k / 2;
+#if defined(TYPE_IQ2_S)
+        words[k] = iq2_levels(block[2 + group] | (block[66 + index] >> 2 * (k / 2) & 3) << 8, block[34 + group], k % 2);
+#else
+        uint both = short_at(block + 2 + 2 * group);
+        words[k] = iq2_levels(both & 511u, with_parity(both >> 9), k % 2);
+#endif
+    }
+#elif defined(TYPE_IQ2_XXS)
+    uint signs = word2(block + 6 + 8 * index);
+    part->d = HALF_AT(block) * 0.125f * (float)(2u * (signs >> 28) + 1u);
+    for (int k = 0; k < 8; k++) {
+        words[k] = iq2_levels(block[2 + 8 * index + k / 2], with_parity(signs >> 7 * (k / 2)), k % 2);
+    }
+#elif defined(TYPE_IQ1_M)
+    /* The F16 scale lies in four pieces, so HALF_AT cannot read it. */
+    uint bits = block[49] >> 4 | (block[51] & 0xf0) | (block[53] & 0xf0) << 4 | (block[55] & 0xf0) << 8;
+    uint size = bits & 0x7fffu;
+    float d = size < 0x400u ? (float)size * (1.0f / 16777216.0f) : BITS_TO_FLOAT((size << 13) + ((size < 0x7c00u ? 112u : 224u) << 23));
+    uint scales = short_at(block + 48 + 2 * (index / 2)) >> 6 * (index % 2);
+    part->d = d * (bits == size ? 0.125f : -0.125f);
+    part->s0 = 2 * (int)(scales & 7u) + 1;
+    part->s1 = 2 * (int)(scales >> 3 & 7u) + 1;
+    part->offset = 9;
+    for (int k = 0; k < 8; k++) {
+        uint high = short_at(block + 32 + 2 * index) >> 4 * (k / 2);
+        words[k] = iq1_levels(block[4 * index + k / 2] | (high & 7u) << 8, high & 8u, k % 2);
+    }
+#else
+    uint high = short_at(block + 34 + 2 * index);
+    part->d = HALF_AT(block) * 0.125f * (float)(2u * (high >> 12 & 7u) + 1u);
+    part->offset = 9;
+    for (int k = 0; k < 8; k++) {
+        words[k] = iq1_levels(block[2 + 4 * index + k / 2] | (high >> 3 * (k / 2) & 7u) << 8, high >> 15, k % 2);
+    }
+#endif
+}
+
 #elif defined(TYPE_F32)
 #define VALUE_BYTES 4
 #define VALUE_AT(bytes) (*(GLOBAL const float *)(bytes))

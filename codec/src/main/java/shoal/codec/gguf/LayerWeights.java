@@ -112,8 +112,15 @@ public final class LayerWeights {
             case 14, 15 -> "Q4_K";
             case 16, 17 -> "Q5_K";
             case 18 -> "Q6_K";
+            case 19 -> "IQ2_XXS";
+            case 20, 28 -> "IQ2_XS";
+            case 22, 26, 27 -> "IQ3_S";
+            case 23 -> "IQ3_XXS";
+            case 24 -> "IQ1_S";
             case 25 -> "IQ4_NL";
+            case 29 -> "IQ2_S";
             case 30 -> "IQ4_XS";
+            case 31 -> "IQ1_M";
             case 38 -> "MXFP4";
             default -> "type " + fileType;
         };

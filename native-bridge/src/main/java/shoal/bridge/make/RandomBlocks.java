@@ -5,6 +5,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.EnumMap;
 import java.util.Map;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.Dequantizer;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
@@ -47,6 +48,9 @@ public final class RandomBlocks {
     private static final Map<GgmlType, Double> DEVIATIONS = new EnumMap<>(GgmlType.class);
 
     static {
+        for (GgmlType type : CodedBlocks.TYPES) {
+            SCALES.put(type, new Scales(0, -1, 0));
+        }
         for (GgmlType type : SCALES.keySet()) {
             DEVIATIONS.put(type, probe(type));
         }
@@ -107,11 +111,15 @@ public final class RandomBlocks {
         for (long at = 0; at < out.byteSize(); at += type.blockBytes()) {
             long random = next();
             float scale = middle * (0.75f + 0.5f * (random >>> 40) * 0x1p-24f);
-            setScales(out, at, scales, (random & 1) == 0 ? scale : -scale);
+            setScales(type, out, at, scales, (random & 1) == 0 ? scale : -scale);
         }
     }
 
-    private static void setScales(MemorySegment out, long at, Scales scales, float scale) {
+    private static void setScales(GgmlType type, MemorySegment out, long at, Scales scales, float scale) {
+        if (type == GgmlType.IQ1_M) {
+            new CodedBlocks(type).setOuterScale(out, at, Float.floatToFloat16(scale));
+            return;
+        }
         out.set(SHORT, at + scales.scaleAt, Float.floatToFloat16(scale));
         if (scales.constantAt >= 0) {
             out.set(SHORT, at + scales.constantAt, Float.floatToFloat16(scale * scales.constantFactor));
@@ -136,7 +144,7 @@ public final class RandomBlocks {
             if (scales == null) {
                 bytes.set(ValueLayout.JAVA_BYTE, at, (byte) 127); // MXFP4: two to the power of 0
             } else {
-                setScales(bytes, at, scales, 1f);
+                setScales(type, bytes, at, scales, 1f);
             }
         }
         float[] values = new float[PROBED_BLOCKS * type.blockValues()];

@@ -45,7 +45,14 @@ class ReferenceModelsTest {
             "quants/quant256-Q4_K_M.gguf",
             "quants/quant256-Q5_K_M.gguf",
             "quants/quant256-Q6_K.gguf",
-            "quants/quant256-IQ4_XS.gguf");
+            "quants/quant256-IQ4_XS.gguf",
+            "arch-2026/quants/quant256-IQ3_S.gguf",
+            "arch-2026/quants/quant256-IQ3_XXS.gguf",
+            "arch-2026/quants/quant256-IQ2_S.gguf",
+            "arch-2026/quants/quant256-IQ2_XS.gguf",
+            "arch-2026/quants/quant256-IQ2_XXS.gguf",
+            "arch-2026/quants/quant256-IQ1_M.gguf",
+            "arch-2026/quants/quant256-IQ1_S.gguf");
 
     @TestFactory
     Stream<DynamicTest> floatModels() {
@@ -58,7 +65,7 @@ class ReferenceModelsTest {
     }
 
     private static void check(String file, boolean quantised) throws Exception {
-        String folder = file.substring(0, file.indexOf('/'));
+        String folder = file.substring(0, file.lastIndexOf('/'));
         JsonNode model = null;
         for (JsonNode candidate :
                 SharedData.json("testdata/" + folder + "/references.json").get("models")) {

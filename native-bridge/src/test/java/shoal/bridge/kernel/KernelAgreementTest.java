@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.bridge.kernel.vector.VectorOperations;
 import shoal.codec.gguf.GgmlType;
@@ -524,7 +525,7 @@ class KernelAgreementTest {
                 case Q3_K -> segment.set(SHORT, at + 108, half);
                 case Q6_K -> segment.set(SHORT, at + 208, half);
                 case MXFP4 -> segment.set(ValueLayout.JAVA_BYTE, at, (byte) (120 + random.nextInt(8)));
-                default -> throw new AssertionError(type);
+                default -> new CodedBlocks(type).setOuterScale(segment, at, half);
             }
         }
         return segment;

@@ -23,6 +23,7 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.bridge.library.NativeLibrary;
 import shoal.codec.gguf.GgmlType;
@@ -87,14 +88,15 @@ class NativeAgreementTest {
         HostOperations operations = operations(level);
         Random random = new Random(SEED);
         int block = type.blockValues();
+        boolean coded = CodedBlocks.TYPES.contains(type); // These share the tiles of the other types.
         int[] widths = block == 256
                 ? new int[] {256, 512, 768, 1280}
                 : block > 1
                         ? new int[] {32, 64, 160, 480, 512, 544, 896, 1056}
                         : new int[] {1, 15, 16, 17, 33, 100, 259};
         for (int columns : widths) {
-            for (int rows : new int[] {1, 4, 16, 17, 35}) {
-                for (int tokens : TOKENS) {
+            for (int rows : coded ? new int[] {1, 35} : new int[] {1, 4, 16, 17, 35}) {
+                for (int tokens : coded ? new int[] {3, 5} : TOKENS) {
                     try (Arena arena = Arena.ofConfined()) {
                         var weights = new HostWeights(
                                 type,

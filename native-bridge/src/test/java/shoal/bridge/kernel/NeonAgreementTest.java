@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
@@ -98,7 +99,7 @@ class NeonAgreementTest {
                     ? new int[] {256, 768, 1280}
                     : type.blockValues() > 1 ? new int[] {32, 480, 544, 1056} : new int[] {1, 17, 259};
             for (int columns : widths) {
-                for (int tokens : TOKENS) {
+                for (int tokens : CodedBlocks.TYPES.contains(type) ? new int[] {3, 4} : TOKENS) {
                     for (int rows : new int[] {1, 17, 22}) {
                         try (Arena arena = Arena.ofConfined()) {
                             var weights = new HostWeights(

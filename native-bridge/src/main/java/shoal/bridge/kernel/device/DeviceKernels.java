@@ -31,6 +31,13 @@ public final class DeviceKernels implements Kernels {
             GgmlType.Q6_K,
             GgmlType.IQ4_NL,
             GgmlType.IQ4_XS,
+            GgmlType.IQ3_S,
+            GgmlType.IQ3_XXS,
+            GgmlType.IQ2_S,
+            GgmlType.IQ2_XS,
+            GgmlType.IQ2_XXS,
+            GgmlType.IQ1_M,
+            GgmlType.IQ1_S,
             GgmlType.MXFP4));
 
     private static final long COPIED_BYTES = 256 << 20;

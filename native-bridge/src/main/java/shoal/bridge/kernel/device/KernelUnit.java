@@ -40,7 +40,8 @@ public sealed interface KernelUnit {
 
         @Override
         public String source() {
-            return "#define TYPE_" + type.name() + "\n" + resource("portable.h") + resource("products.cl");
+            String codebooks = type.name().matches("IQ[123]_.*") ? resource("codebooks.h") : "";
+            return "#define TYPE_" + type.name() + "\n" + codebooks + resource("portable.h") + resource("products.cl");
         }
 
         @Override

@@ -39,6 +39,13 @@ public final class NativeOperations implements HostOperations {
             GgmlType.Q6_K,
             GgmlType.IQ4_NL,
             GgmlType.IQ4_XS,
+            GgmlType.IQ3_S,
+            GgmlType.IQ3_XXS,
+            GgmlType.IQ2_S,
+            GgmlType.IQ2_XS,
+            GgmlType.IQ2_XXS,
+            GgmlType.IQ1_M,
+            GgmlType.IQ1_S,
             GgmlType.MXFP4);
 
     /** A call lasts a millisecond or so, since the garbage collector waits for it: so many bytes of weights, products, or gates. */

@@ -94,6 +94,13 @@ final class SelfCheck {
             case Q6_K -> 0x0ccf_822e;
             case IQ4_NL -> 0xf39e_cb55;
             case IQ4_XS -> 0x6061_0f3d;
+            case IQ3_S -> 0xd558_40c1;
+            case IQ3_XXS -> 0x9222_7f38;
+            case IQ2_S -> 0x2cd7_f654;
+            case IQ2_XS -> 0x8de6_9917;
+            case IQ2_XXS -> 0x1bec_5d47;
+            case IQ1_M -> 0x55fc_536d;
+            case IQ1_S -> 0xf136_37ed;
             case MXFP4 -> 0x4a1a_e4e3;
             default -> throw new IllegalArgumentException(type + " has no answer");
         };
@@ -181,6 +188,7 @@ final class SelfCheck {
             case Q2_K -> new int[] {81, 83};
             case Q3_K -> new int[] {109};
             case Q6_K -> new int[] {209};
+            case IQ1_M -> new int[] {55};
             case MXFP4 -> new int[] {0};
             default -> new int[] {1};
         };

@@ -39,6 +39,9 @@ public final class ScalarOperations implements HostOperations {
                 new MXFP4())) {
             TYPES.put(dequantizer.type(), dequantizer);
         }
+        for (GgmlType type : CodedBlocks.TYPES) {
+            TYPES.put(type, new CodedBlocks(type));
+        }
     }
 
     @Override

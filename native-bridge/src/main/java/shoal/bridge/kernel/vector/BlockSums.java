@@ -77,7 +77,7 @@ final class BlockSums {
         this.fold = fold;
         int step = WIDE ? WIDE_STEP : HALVES;
         int padded = (parts + step - 1) / step * step;
-        int vectors = fold == RowLoop.Fold.HALVES ? 2 * padded : padded;
+        int vectors = fold == RowLoop.Fold.HALVES || fold == RowLoop.Fold.EARLY_HALVES ? 2 * padded : padded;
         products = new short[vectors * PRODUCTS];
         halfFolded = new int[2 * vectors];
         halfSums = new int[vectors];
@@ -99,12 +99,13 @@ final class BlockSums {
     int[] fold() {
         switch (fold) {
             case EARLY -> {
-                if (STEP == 8) {
-                    early(products, halfFolded);
-                } else {
-                    earlyInFours(products, halfFolded);
-                }
+                foldEarly();
                 finishEarly(halfFolded, sums);
+            }
+            case EARLY_HALVES -> {
+                foldEarly();
+                finishEarly(halfFolded, halfSums);
+                addHalves(halfSums, scalePairs, sums);
             }
             case LATE -> {
                 if (WIDE) {
@@ -121,6 +122,14 @@ final class BlockSums {
             }
         }
         return sums;
+    }
+
+    private void foldEarly() {
+        if (STEP == 8) {
+            early(products, halfFolded);
+        } else {
+            earlyInFours(products, halfFolded);
+        }
     }
 
     private void foldLate() {

@@ -18,7 +18,9 @@ interface RowLoop {
         /** Levels are -16..16: half of a block's products fit. */
         LATE,
         /** Levels are -32..32 and halves have scales: 8 products fit, one product per column. */
-        HALVES
+        HALVES,
+        /** As HALVES, but levels are -128..128, so products are widened before they are added. */
+        EARLY_HALVES
     }
 
     Fold fold();

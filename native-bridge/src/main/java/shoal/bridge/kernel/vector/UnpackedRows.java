@@ -10,7 +10,7 @@ final class UnpackedRows {
     /** From one row's first level to the next row's. */
     final int stride;
 
-    /** -128..127, row after row. */
+    /** Row after row; see {@link Unpacker#largestLevel}. */
     final short[] levels;
 
     /** One per 32 values. */

@@ -15,6 +15,7 @@ import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
@@ -43,6 +44,10 @@ public final class VectorOperations implements HostOperations {
         kernels.put(GgmlType.IQ4_NL, new BlockKernel(new UnpackIQ4_NL(), new RowIQ4_NL()));
         kernels.put(GgmlType.IQ4_XS, new BlockKernel(new UnpackIQ4_XS(), new RowIQ4_XS()));
         kernels.put(GgmlType.MXFP4, new BlockKernel(new UnpackMXFP4(), new RowMXFP4()));
+        for (GgmlType type : CodedBlocks.TYPES) {
+            var unpacker = new UnpackCoded(new CodedBlocks(type));
+            kernels.put(type, new BlockKernel(unpacker, new RowCoded(unpacker)));
+        }
     }
 
     /** Bits of the vectors that run here: 128, 256 or 512. */

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
@@ -25,6 +26,7 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
@@ -32,8 +34,13 @@ import shoal.codec.gguf.GgmlType;
 public class DeviceKernelsTest extends DeviceTesting {
     private static final int HIDDEN = 96;
 
+    /** Each type is compiled by itself, so without --full one type each of IQ1, IQ2 and IQ3 stands for the others. */
     public static Set<GgmlType> types() {
-        return new ScalarOperations().types();
+        Set<GgmlType> types = EnumSet.copyOf(new ScalarOperations().types());
+        if (!Boolean.getBoolean("shoal.full")) {
+            types.removeAll(Set.of(GgmlType.IQ3_S, GgmlType.IQ2_S, GgmlType.IQ2_XXS, GgmlType.IQ1_S));
+        }
+        return types;
     }
 
     @Test
@@ -46,8 +53,10 @@ public class DeviceKernelsTest extends DeviceTesting {
     @MethodSource("types")
     void multipliesAsTheOracle(GgmlType type) {
         int block = type.blockValues();
+        // Types with codebooks add only their unpacking to the kernels, so one number of rows is enough.
+        int[] heights = CodedBlocks.TYPES.contains(type) ? new int[] {7} : new int[] {1, 7, 67};
         for (int columns : block > 1 ? new int[] {block, 3 * block, 17 * block} : new int[] {1, 15, 33, 96, 515, 544}) {
-            for (int rows : new int[] {1, 7, 67}) {
+            for (int rows : heights) {
                 Program program = (kernels, random, arena) -> {
                     StageProgram.Builder builder = new StageProgram.Builder();
                     Slot in = builder.slot("in", columns);
