@@ -184,6 +184,7 @@ class HouseTest {
                 "bridge.model.sampling");
         may("verticles.command", "codec.command", "codec.metainfo");
         may("verticles.guard", "codec.command");
+        may("verticles.shardloader", "verticles.hub");
         may("verticles.fileserver", "codec.metainfo");
         may("verticles.push", "codec.metainfo", "codec.swarm");
         may(
@@ -299,6 +300,7 @@ class HouseTest {
         may("bench.report");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
+        may("bench.precision", "verticles.cli");
         may("bench.scale", "bench.report", "codec.swarm.world");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");

@@ -22,6 +22,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.ActivationType;
+import shoal.verticles.cli.Models;
 import shoal.verticles.config.TextFile;
 
 /** Measures perplexity with each encoding between stages and each KV cache type. The stages run in one process, with a swarm's codec. */
@@ -39,9 +40,9 @@ public final class PrecisionCommand extends BenchCommand {
             new Types(ActivationType.F32, CacheType.F32),
             new Types(ActivationType.F32, CacheType.Q8_0));
 
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A trained model's GGUF file.")
+    @Option(names = "--model", required = true, paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
-    private Path model;
+    private String modelName;
 
     @Option(names = "--text", required = true, paramLabel = "FILE", description = "The text, in UTF-8.")
     @SuppressWarnings("NullAway.Init")
@@ -69,6 +70,7 @@ public final class PrecisionCommand extends BenchCommand {
         if (chunks < 1) {
             throw new IllegalArgumentException("--chunks is " + chunks + ", allowed 1 and more.");
         }
+        Path model = Models.resolve(modelName);
         for (Path named : List.of(model, text)) {
             if (!Files.isRegularFile(named)) {
                 throw new IllegalArgumentException(named + " is not a file. Check --model and --text.");

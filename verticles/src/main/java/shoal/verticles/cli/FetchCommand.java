@@ -60,12 +60,12 @@ import tools.jackson.databind.json.JsonMapper;
 final class FetchCommand implements Callable<Integer> {
     private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "localhost");
     /** As many as torrent.webSeeds takes. */
-    private static final int MAX_WEB_SEEDS = 32;
+    static final int MAX_WEB_SEEDS = 32;
 
     private static final int STALL_SECONDS = 120;
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** So long nothing need be said of who has not answered yet. */
-    private static final long QUIET_MILLIS = 5_000;
+    static final long QUIET_MILLIS = 5_000;
 
     /** For others it stays one in so many parts of the time that it took itself. */
     private static final int STAYS_ONE_IN = 10;
@@ -148,7 +148,7 @@ final class FetchCommand implements Callable<Integer> {
     @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
     private @Nullable Path secretFile;
 
-    private record Target(Hash256 hash, @Nullable String name) {}
+    record Target(Hash256 hash, @Nullable String name) {}
 
     /** An option takes words as long as these convert: what is to be fetched may stand behind them. */
     private static final class PeerAddress implements ITypeConverter<Endpoint> {
@@ -328,7 +328,7 @@ final class FetchCommand implements Callable<Integer> {
     }
 
     /** The link's label is only a guess at the file's name, by which a copy on this machine can be found without a peer. */
-    private static Target target(MagnetLink link) {
+    static Target target(MagnetLink link) {
         try {
             String guess = Metainfo.checkName(Objects.requireNonNullElse(link.name(), ""));
             return new Target(link.infoHash().hash(), Path.of(guess).toString());
@@ -482,7 +482,7 @@ final class FetchCommand implements Callable<Integer> {
         }
     }
 
-    private static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
+    static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
         var bytes = new LinkedHashMap<String, Long>();
         for (Local.Source source : Local.Source.values()) {
             bytes.put(source.name().toLowerCase(Locale.ROOT), bySource.getOrDefault(source, 0L));

@@ -12,6 +12,8 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.hub.LibraryModel;
+import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.WebPart;
 import tools.jackson.databind.json.JsonMapper;
@@ -29,9 +31,17 @@ final class LsCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
+    @Option(
+            names = "--all",
+            description = "Also list the models of Hugging Face's cache, Ollama, LM Studio and llama.cpp.")
+    private boolean withOthers;
+
     @Override
     public Integer call() throws IOException {
-        StoreCatalog catalog = store.catalog();
+        List<LibraryModel> others = withOthers ? new ModelLibraries(System.getenv()).models() : List.of();
+        StoreCatalog catalog = withOthers && store.isAbsent()
+                ? StoreCatalog.absent(StoredModels.of(System.getenv()).root())
+                : store.catalog();
         List<StoreCatalog.Item> items = catalog.items();
         List<WebPart.Left> fromWeb = catalog.fromWeb();
         long own = items.stream()
@@ -46,6 +56,11 @@ final class LsCommand implements Callable<Integer> {
             all.put("bytes", own);
             all.put("files", items.stream().map(LsCommand::described).toList());
             all.put("from_web", fromWeb.stream().map(LsCommand::described).toList());
+            if (withOthers) {
+                all.put(
+                        "other_programs",
+                        others.stream().map(LsCommand::described).toList());
+            }
             System.out.println(JsonMapper.shared().writeValueAsString(all));
             return CommandLine.ExitCode.OK;
         }
@@ -87,7 +102,36 @@ final class LsCommand implements Callable<Integer> {
         for (Path below : catalog.storesBelow()) {
             System.out.println("another store lies below: shoal ls --store " + below);
         }
+        if (withOthers) {
+            print(others);
+        }
         return CommandLine.ExitCode.OK;
+    }
+
+    private static void print(List<LibraryModel> models) {
+        System.out.println();
+        for (LibraryModel model : models) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%-12s %,15d  %s%s%n",
+                    model.program(),
+                    model.size(),
+                    Main.printable(model.name()),
+                    model.projector() == null ? "" : "  (with a projector)");
+        }
+        System.out.println(models.size() + " in other programs' folders");
+    }
+
+    private static Map<String, Object> described(LibraryModel model) {
+        var file = new LinkedHashMap<String, Object>();
+        file.put("name", model.name());
+        file.put("program", model.program());
+        file.put("path", model.path().toString());
+        file.put("size", model.size());
+        file.put(
+                "projector",
+                model.projector() == null ? null : model.projector().toString());
+        return file;
     }
 
     private static Map<String, Object> described(WebPart.Left left) {

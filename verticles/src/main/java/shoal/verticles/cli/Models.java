@@ -1,10 +1,17 @@
 package shoal.verticles.cli;
 
+import java.io.File;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 
@@ -12,19 +19,45 @@ import shoal.verticles.hub.ResolveListener;
 public final class Models {
     /** The help text of an option that takes a model. */
     public static final String HELP =
-            "A GGUF file, a folder, or hf.co/OWNER/REPO; the last two may end in a type such as :Q4_K_M.";
+            "A GGUF file, a folder or hf.co/OWNER/REPO (both may end in a type such as :Q4_K_M),"
+                    + " a magnet link, or a name from 'shoal ls --all'.";
 
     private Models() {}
 
-    /** As {@link ModelResolver#resolve}. */
+    /** As {@link ModelResolver#resolve}, and also for magnet links and names in the store. */
     public static Path resolve(String name) throws IOException {
         return resolve(name, System.getenv());
     }
 
     static Path resolve(String name, Map<String, String> environment) throws IOException {
         try (var display = new Display()) {
-            return new ModelResolver(environment, display).resolve(name);
+            if (MagnetLink.isMeant(name)) {
+                return new MagnetModel(name, environment).resolve(display.bar);
+            }
+            boolean mayBeStored = !name.contains("/") && !new File(name).exists();
+            Path stored = mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
+            return stored != null ? stored : new ModelResolver(environment, display).resolve(name);
         }
+    }
+
+    /** For commands that take any file: the path itself, or else the files of the model that 'shoal ls --all' shows under this name. */
+    static List<Path> files(List<Path> typed) throws IOException {
+        var files = new ArrayList<Path>();
+        for (Path path : typed) {
+            Path model = Files.exists(path) ? null : listed(path.toString());
+            if (model == null) {
+                files.add(path);
+            } else {
+                SplitSet.fileNames(String.valueOf(model.getFileName()))
+                        .forEach(part -> files.add(model.resolveSibling(part)));
+            }
+        }
+        return files;
+    }
+
+    private static @Nullable Path listed(String name) throws IOException {
+        Path stored = StoredModels.of(System.getenv()).find(name);
+        return stored != null || new ModelLibraries(System.getenv()).find(name) == null ? stored : resolve(name);
     }
 
     /** As {@link ModelResolver#checkpoint}. */

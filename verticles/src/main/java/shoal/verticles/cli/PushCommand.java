@@ -67,6 +67,7 @@ final class PushCommand implements Callable<Integer> {
             throw new IOException("name FILES, and the rendezvous with --to HOST:PORT.");
         }
         Endpoint target = Endpoint.parse(to);
+        files = Models.files(files);
         for (Path file : files) {
             if (!Files.isRegularFile(file)) {
                 throw new IOException(file + (Files.exists(file) ? " is no file." : " does not exist."));

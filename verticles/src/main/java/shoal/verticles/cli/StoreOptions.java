@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -16,8 +17,16 @@ final class StoreOptions {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "store.directory: the store itself; else models_cache, or what the profile says.")
+            description =
+                    "store.directory: the store itself; else what the profile says, SHOAL_STORE, or models_cache.")
     private @Nullable Path directory;
+
+    /** Whether no store is named and the default one has not been made yet. */
+    boolean isAbsent() {
+        return config == null
+                && directory == null
+                && !Files.exists(StoredModels.of(System.getenv()).root());
+    }
 
     StoreCatalog catalog() throws IOException {
         var reader = new ProfileReader();
@@ -26,6 +35,11 @@ final class StoreOptions {
         }
         if (directory != null) {
             reader.option("--store", "store.directory", directory.toString());
+        } else if (config == null) {
+            reader.option(
+                    StoredModels.VARIABLE,
+                    "store.directory",
+                    StoredModels.of(System.getenv()).root().toString());
         }
         Profile profile = reader.read();
         return StoreCatalog.open(

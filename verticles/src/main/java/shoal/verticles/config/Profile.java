@@ -80,7 +80,8 @@ public record Profile(
             @Nullable String shardsDirectory,
             @Nullable String seedDirectory,
             long quotaBytes,
-            List<String> lookIn) {
+            List<String> lookIn,
+            boolean otherPrograms) {
         public Path directoryPath() {
             return Path.of(directory);
         }

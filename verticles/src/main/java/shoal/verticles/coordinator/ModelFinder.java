@@ -11,6 +11,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
 import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -68,10 +69,17 @@ final class ModelFinder {
                         : Model.read(fetched.path())));
     }
 
+    /** The name or hash in {@code coordinator.model}. A magnet link stands for its info-hash. */
+    private @Nullable String wanted() {
+        String model = profile.coordinator().model();
+        return model != null && MagnetLink.isMeant(model)
+                ? MagnetLink.parse(model).infoHash().toHex()
+                : model;
+    }
+
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */
     private Hash256 trusted(Frame.FileEntry file) {
-        boolean byInfoHash =
-                file.infoHash().toHex().equals(profile.coordinator().model());
+        boolean byInfoHash = file.infoHash().toHex().equals(wanted());
         return byInfoHash ? file.infoHash() : file.piecesRoot();
     }
 
@@ -96,7 +104,7 @@ final class ModelFinder {
                     if (!(frame instanceof Frame.FileList(var files))) {
                         return findVocabulary(index + 1, unjoinedSet);
                     }
-                    var choice = new ModelChoice(files, profile.coordinator().model());
+                    var choice = new ModelChoice(files, wanted());
                     Frame.FileEntry found = choice.file();
                     return found != null
                             ? Future.succeededFuture(found)

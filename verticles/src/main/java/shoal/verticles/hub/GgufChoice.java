@@ -121,11 +121,11 @@ final class GgufChoice {
         return PART.matcher(path).replaceFirst(".gguf");
     }
 
-    private static String firstPart(String path) {
+    static String firstPart(String path) {
         return PART.matcher(path).replaceFirst("-00001$1");
     }
 
-    private static String fileName(String path) {
+    static String fileName(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 }

@@ -13,9 +13,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LinkText;
+import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.RemoteFile;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.Retries;
 import shoal.verticles.web.WebClient;
@@ -105,8 +107,7 @@ final class HubClient {
 
     /** Completes {@code partial} and checks it against the listed hash. A file that fails the check is deleted. */
     void download(String commit, HubFile file, Path partial) throws IOException {
-        URI source = URI.create(settings.endpoint() + "/" + address.repository() + "/resolve/" + commit + "/"
-                + LinkText.encode(file.path()).replace("%2F", "/"));
+        URI source = source(commit, file);
         boolean resumed = Files.exists(partial);
         var target = new BlobTarget(file, partial, listener);
         try {
@@ -125,8 +126,34 @@ final class HubClient {
                     file.path() + " arrived with the hash " + found + ", but the hub lists " + file.hash()
                             + ". It was deleted. The server or a proxy holds a damaged copy; use another mirror (HF_ENDPOINT) or revision.");
         }
-        listener.note(file.path() + " is damaged after resuming; downloading it from the start");
+        listener.note(file.path() + " has another hash with the bytes that were here; downloading it from the start");
         download(commit, file, partial);
+    }
+
+    /** Fills {@code partial} with what an earlier version has. {@link #download} must follow, and reports what fails there too. */
+    void reuse(Path earlier, String commit, HubFile file, Path partial) {
+        var update =
+                new TensorUpdate(new RemoteFile(web, source(commit, file)), settings.downloadTimeout(), file, listener);
+        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener::note);
+        try {
+            while (true) {
+                try {
+                    update.extend(partial, earlier);
+                    return;
+                } catch (IOException failure) {
+                    retries.awaitNext(failure);
+                }
+            }
+        } catch (IOException failure) {
+            listener.note("the earlier version is not used: " + WebClient.reason(failure));
+        } catch (MalformedException noGguf) {
+            // Without both headers nothing tells where the tensors are.
+        }
+    }
+
+    private URI source(String commit, HubFile file) {
+        return URI.create(settings.endpoint() + "/" + address.repository() + "/resolve/" + commit + "/"
+                + LinkText.encode(file.path()).replace("%2F", "/"));
     }
 
     private Page page(URI source) throws IOException {

@@ -74,7 +74,10 @@ final class HubLookup {
 
     private <T> T at(String commit, List<HubFile> files, @Nullable HubClient client, ModelSource.Use<T> use)
             throws IOException {
-        return use.of(new HubSnapshot(address, cache, commit, files, client, listener), address.path(), address.tag());
+        return use.of(
+                new HubSnapshot(address, cache, commit, files, client, new ForeignCopies(settings, listener), listener),
+                address.path(),
+                address.tag());
     }
 
     /** A cached model stays usable when the hub is away, and when its repository is gone or gated by now. */

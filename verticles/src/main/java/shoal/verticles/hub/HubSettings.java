@@ -35,6 +35,10 @@ final class HubSettings {
         return text.isEmpty() ? "https://huggingface.co" : text.replaceFirst("/+$", "");
     }
 
+    ModelLibraries libraries() {
+        return new ModelLibraries(environment);
+    }
+
     Path hubCache() {
         return path(() -> home().resolve("hub"), "HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE");
     }

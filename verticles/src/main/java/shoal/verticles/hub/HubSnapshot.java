@@ -20,6 +20,7 @@ final class HubSnapshot implements ModelSource {
     private final Map<String, HubFile> files = new TreeMap<>();
     private final @Nullable HubClient client;
     private final ResolveListener listener;
+    private final ForeignCopies copies;
 
     /** @param client null to use the cache alone; a missing file is then a {@link NoSuchFileException} */
     HubSnapshot(
@@ -28,7 +29,9 @@ final class HubSnapshot implements ModelSource {
             String commit,
             List<HubFile> listed,
             @Nullable HubClient client,
+            ForeignCopies copies,
             ResolveListener listener) {
+        this.copies = copies;
         this.address = address;
         this.cache = cache;
         this.commit = commit;
@@ -108,9 +111,20 @@ final class HubSnapshot implements ModelSource {
         }
     }
 
+    @Override
+    public @Nullable Path elsewhere(List<String> parts) throws IOException {
+        return !files.keySet().containsAll(parts) || cache.linkIfCached(commit, file(parts.getFirst()))
+                ? null
+                : copies.find(parts.stream().map(this::file).toList());
+    }
+
     private void download(HubClient hub, HubFile file) throws IOException {
         if (!cache.linkIfCached(commit, file)) { // The lock's last holder may have brought it.
             Files.createDirectories(Objects.requireNonNull(cache.partial(file).getParent()));
+            Path earlier = GgufChoice.isGguf(file.path()) ? copies.earlierVersion(address, file) : null;
+            if (earlier != null) {
+                hub.reuse(earlier, commit, file, cache.partial(file));
+            }
             hub.download(commit, file, cache.partial(file));
             cache.publish(commit, file);
         }

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,10 @@ public final class ModelResolver {
      */
     public Path resolve(String name) throws IOException {
         Path local = existing(name);
+        LibraryModel listed = local == null ? listed(name) : null;
+        if (listed != null) {
+            return GgufChoice.isGguf(listed.path().toString()) ? listed.path() : named(listed);
+        }
         Path file =
                 local != null && !Files.isDirectory(local) && !isOfCheckpoint(local) ? local : locate(name, this::gguf);
         for (String part : SplitSet.fileNames(String.valueOf(file.getFileName()))) {
@@ -84,6 +89,22 @@ public final class ModelResolver {
         });
     }
 
+    /** Another program's model of this name, unless the name means a folder here or the hub is to be asked for news. */
+    private @Nullable LibraryModel listed(String name) throws IOException {
+        int colon = name.lastIndexOf(':');
+        boolean isFolder = colon > 0 && existing(name.substring(0, colon)) != null;
+        return isFolder || (settings.refresh() && name.startsWith("hf.co/"))
+                ? null
+                : settings.libraries().find(name.strip());
+    }
+
+    /** A swarm calls a model by its file's name, which for a blob would be a hash. */
+    private Path named(LibraryModel blob) {
+        String name =
+                GgufChoice.fileName(blob.name()).replaceFirst(":latest$", "").replace(':', '-') + ".gguf";
+        return new ForeignCopies(settings, listener).named(new TreeMap<>(Map.of(name, blob.path())));
+    }
+
     private <T> T locate(String name, ModelSource.Use<T> use) throws IOException {
         if (name.isBlank()) {
             throw new MalformedException("the model's name is empty. Give a GGUF file, a folder or hf.co/OWNER/REPO.");
@@ -99,7 +120,8 @@ public final class ModelResolver {
             HubAddress address = HubAddress.parse(name, settings.endpoint());
             if (address == null) {
                 throw new IOException(
-                        name + " does not exist; check the path, or name a published model as hf.co/OWNER/REPO");
+                        name
+                                + " does not exist; check the path, or name a published model as hf.co/OWNER/REPO. 'shoal ls --all' shows the models on this machine");
             }
             return new HubLookup(settings, address, listener, sleeper).run(use);
         }
@@ -143,6 +165,11 @@ public final class ModelResolver {
 
     private static Path withAllParts(SourceFolder folder, String path) throws IOException {
         List<String> parts = SplitSet.fileNames(path);
+        Path copy = folder.source()
+                .elsewhere(parts.stream().map(part -> folder.prefix() + part).toList());
+        if (copy != null) {
+            return copy;
+        }
         folder.fetch(parts, new DiskSpace());
         return folder.location().resolve(parts.getFirst());
     }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The files that a model is chosen from: a local folder, or one commit of a repository. Paths are relative, with slashes. */
 interface ModelSource {
@@ -40,4 +41,9 @@ interface ModelSource {
      * @param later disk space that the caller needs next; it is checked together with the downloads, before they start
      */
     void fetch(List<String> paths, DiskSpace later) throws IOException;
+
+    /** The first of a model's parts, if they would have to be downloaded and another program has them all; else null. */
+    default @Nullable Path elsewhere(List<String> parts) throws IOException {
+        return null;
+    }
 }

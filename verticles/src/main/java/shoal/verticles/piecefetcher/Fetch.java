@@ -11,6 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,12 +66,14 @@ final class Fetch implements Sources.Listener {
      * What a profile says of fetching.
      *
      * @param lookIn directories with files that are here already
+     * @param otherFiles files that other programs or stores hold; it blocks
      * @param webSeeds web servers, asked last
      * @param limit of all fetches together
      */
     record Settings(
             int stallSeconds,
             List<Path> lookIn,
+            Supplier<List<Path>> otherFiles,
             List<URI> webSeeds,
             WebClient web,
             Download.Settings download,
@@ -107,7 +110,7 @@ final class Fetch implements Sources.Listener {
         this.settings = settings;
         this.claim = claim;
         sources = new Sources(endpoint, settings.download.maxPeers(), this, () -> metainfo);
-        lookIn = new LookIn(store, settings.lookIn);
+        lookIn = new LookIn(store, settings.lookIn, settings.otherFiles);
     }
 
     Future<Local.FileFetched> result() {
@@ -546,11 +549,15 @@ final class Fetch implements Sources.Listener {
     }
 
     private Step find(StoredFile here) throws IOException {
-        PartNeeds.Need need = PartNeeds.of(here, part());
+        List<Path> versions = lookIn.otherVersions(here.metainfo());
+        PartNeeds.Need need = versions.isEmpty() ? PartNeeds.of(here, part()) : PartNeeds.headerFirst(here, part());
         if (here.verified().containsAll(need.pieces())) {
             return new Step(need, here, Bitfield.none(here.verified().size()));
         }
         StoredFile now = lookIn.take(here.metainfo(), need.pieces(), _ -> {});
+        if (need.isLast()) {
+            now = lookIn.takeShifted(now, need.pieces(), versions);
+        }
         Bitfield found = now.verified().minus(here.verified());
         for (int piece = found.nextSet(0); piece >= 0; piece = found.nextSet(piece + 1)) {
             bus.tell(Addresses.PIECES_VERIFIED, new Local.PiecesVerified(now.piecesRoot(), piece, 1));

@@ -35,6 +35,21 @@ final class PartNeeds {
         };
     }
 
+    /** As {@link #of}, but a whole file begins with its header too, which tells where another version's tensors belong. */
+    static Need headerFirst(StoredFile file, Local.Part part) throws IOException {
+        if (part instanceof Local.Part.Whole && !file.isWhole()) {
+            try {
+                Need header = of(file, new Local.Part.Header());
+                if (!header.isLast && !header.pieces.isFull()) {
+                    return header;
+                }
+            } catch (MalformedException noModel) {
+                // Any file can be fetched whole.
+            }
+        }
+        return of(file, part);
+    }
+
     private static Need ofModel(StoredFile file, Pieces pieces, Local.Part.@Nullable Layers layers) throws IOException {
         int missing = file.verified().nextClear(0);
         long here = missing < 0 ? pieces.length() : pieces.offsetOf(missing);

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +25,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.HubToken;
+import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -56,6 +58,18 @@ public final class PieceFetcherVerticle extends VerticleBase {
             Profile profile,
             List<Endpoint> origins,
             WebClient web) {
+        this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(profile));
+    }
+
+    /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
+    public PieceFetcherVerticle(
+            QuicEndpoint endpoint,
+            ShardStore store,
+            CommandBus bus,
+            Profile profile,
+            List<Endpoint> origins,
+            WebClient web,
+            Supplier<List<Path>> otherFiles) {
         this.endpoint = endpoint;
         this.store = store;
         this.bus = bus;
@@ -64,6 +78,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         settings = new Fetch.Settings(
                 profile.torrent().stallSeconds(),
                 profile.store().lookInPaths(),
+                otherFiles,
                 profile.torrent().webSeedAddresses(),
                 web,
                 Download.Settings.DEFAULT.withBudget(

@@ -18,6 +18,7 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
+import shoal.verticles.store.JoinedFile;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 

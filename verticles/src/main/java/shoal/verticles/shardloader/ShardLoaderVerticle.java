@@ -40,8 +40,10 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.GgufListing;
+import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -290,7 +292,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 return file;
             }
         }
-        return null;
+        return hash == null
+                ? null
+                : new LookIn(store, profile.store().lookInPaths(), ModelLibraries.allowedBy(profile))
+                        .joinedSet(name, hash);
     }
 
     /** Whether a sparse file has all that these layers need. */

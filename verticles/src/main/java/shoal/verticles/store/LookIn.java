@@ -14,12 +14,17 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
@@ -32,17 +37,25 @@ public final class LookIn {
     private static final Logger LOG = LoggerFactory.getLogger(LookIn.class);
     private static final int MAX_FILES = 100_000;
     private static final int MAX_DEPTH = 16;
+    private static final int MAX_VERSIONS = 4;
     private static final byte[] GGUF = {'G', 'G', 'U', 'F'};
 
     private final ShardStore store;
     private final Path cache;
     private final List<Path> directories;
+    private final Supplier<List<Path>> files;
 
     /** A file with pieces of the one that is wanted. */
     record Match(Path path, Fingerprint fingerprint, Bitfield pieces) {}
 
     /** @param directories looked through with all below them; those that are gone have nothing */
     public LookIn(ShardStore store, List<Path> directories) {
+        this(store, directories, List::of);
+    }
+
+    /** @param files more GGUF files to look at, such as those of other programs */
+    public LookIn(ShardStore store, List<Path> directories, Supplier<List<Path>> files) {
+        this.files = files;
         this.store = store;
         this.directories = List.copyOf(directories);
         cache = store.root().resolve("seen");
@@ -67,6 +80,33 @@ public final class LookIn {
             }
         }
         return Optional.empty();
+    }
+
+    /**
+     * A split set on this machine that is seeded as one file with this name and hash, or null. The result's path is that of the first
+     * part, and only the parts are in the store.
+     */
+    public @Nullable StoredFile joinedSet(String name, Hash256 hash) throws IOException {
+        for (Path first : candidates()) {
+            String firstName = String.valueOf(first.getFileName());
+            if (!firstName.contains("-00001-of-") || !name.equals(SplitSet.joinedName(firstName))) {
+                continue;
+            }
+            try {
+                var parts = new ArrayList<Hash256>();
+                for (String part : SplitSet.fileNames(firstName)) {
+                    parts.add(store.adopt(first.resolveSibling(part)).piecesRoot());
+                }
+                Metainfo joined = new JoinedFile(store, parts).metainfo(name);
+                if (joined.piecesRoot().equals(hash) || joined.infoHash().hash().equals(hash)) {
+                    return new StoredFile(
+                            first, joined, Bitfield.all(joined.pieces().count()));
+                }
+            } catch (IOException | MalformedException incomplete) {
+                LOG.warn("{} is passed over: {}", first, incomplete.getMessage());
+            }
+        }
+        return null;
     }
 
     private Metainfo hashed(Path file) throws IOException {
@@ -129,6 +169,33 @@ public final class LookIn {
             copy(wanted, match, pieces, taken);
         }
         return store.find(wanted.piecesRoot()).orElseThrow();
+    }
+
+    /** Files here and in the store that may be another version of this one: their size is within a quarter of its, the nearest first. */
+    public List<Path> otherVersions(Metainfo wanted) throws IOException {
+        Stream<Path> stored = store.list().stream()
+                .filter(file -> !file.piecesRoot().equals(wanted.piecesRoot()))
+                .map(StoredFile::path);
+        return Stream.concat(stored, candidates().stream())
+                .distinct()
+                .map(file -> Map.entry(file, Math.abs(file.toFile().length() - wanted.length())))
+                .filter(near -> near.getValue() <= wanted.length() / 4 && beginsAsGguf(near.getKey()))
+                .sorted(Map.Entry.comparingByValue())
+                .limit(MAX_VERSIONS)
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** Builds those of the pieces that other versions have at any offset. The wanted file's header must be verified already. */
+    public StoredFile takeShifted(StoredFile wanted, Bitfield pieces, List<Path> versions) {
+        StoredFile now = wanted;
+        for (Path version : versions) {
+            if (!now.verified().containsAll(pieces)) {
+                EarlierVersion.copy(version, store, now, pieces.minus(now.verified()));
+                now = store.find(wanted.piecesRoot()).orElseThrow();
+            }
+        }
+        return now;
     }
 
     private void copy(Metainfo wanted, Match match, Bitfield pieces, LongConsumer taken) throws IOException {
@@ -207,6 +274,7 @@ public final class LookIn {
                     });
         }
         found.sort(null);
+        found.addAll(files.get());
         return found;
     }
 

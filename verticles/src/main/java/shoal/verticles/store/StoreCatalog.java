@@ -45,6 +45,15 @@ public final class StoreCatalog {
             boolean pinned,
             List<String> users,
             Instant lastUse) {
+        /** Whether this is its name, or the first digits of its info-hash or pieces root. */
+        public boolean isCalled(String what) {
+            String digits = what.toLowerCase(Locale.ROOT);
+            return metainfo.name().equals(what)
+                    || digits.matches(DIGITS)
+                            && (metainfo.piecesRoot().toHex().startsWith(digits)
+                                    || metainfo.infoHash().toHex().startsWith(digits));
+        }
+
         public boolean isWhole() {
             return heldBytes == metainfo.length();
         }
@@ -67,6 +76,11 @@ public final class StoreCatalog {
                 directory,
                 Files.isDirectory(shards) ? shards.toRealPath() : shards.toAbsolutePath(),
                 StoreLock.holder(directory));
+    }
+
+    /** A store that has not been made yet, and so holds nothing. */
+    public static StoreCatalog absent(Path root) {
+        return new StoreCatalog(root.toAbsolutePath(), root.resolve("shards"), "");
     }
 
     public Path root() {
@@ -107,7 +121,7 @@ public final class StoreCatalog {
 
     /** Directories in this one that are stores of their own, such as those of several nodes on one machine. */
     public List<Path> storesBelow() throws IOException {
-        try (Stream<Path> all = Files.list(root)) {
+        try (Stream<Path> all = Files.isDirectory(root) ? Files.list(root) : Stream.empty()) {
             return all.filter(path ->
                             Files.isDirectory(path.resolve("known")) || Files.isDirectory(path.resolve(WebPart.FOLDER)))
                     .sorted()
@@ -157,15 +171,7 @@ public final class StoreCatalog {
      * @throws IOException in one line if there is none, or several
      */
     public Item find(String what) throws IOException {
-        List<Item> items = items();
-        String digits = what.toLowerCase(Locale.ROOT);
-        boolean isHash = digits.matches(DIGITS);
-        List<Item> found = items.stream()
-                .filter(item -> item.metainfo().name().equals(what)
-                        || isHash
-                                && (item.metainfo().piecesRoot().toHex().startsWith(digits)
-                                        || item.metainfo().infoHash().toHex().startsWith(digits)))
-                .toList();
+        List<Item> found = items().stream().filter(item -> item.isCalled(what)).toList();
         if (found.size() == 1) {
             return found.getFirst();
         }

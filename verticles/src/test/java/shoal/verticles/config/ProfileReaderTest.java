@@ -134,7 +134,8 @@ class ProfileReaderTest {
                 {"cluster": {"name": "~/n", "secretFile": "~/s"}, "api": {"keyFile": "~\\keys\\new"},
                  "store": {"directory": "~", "shardsDirectory": "~/a", "seedDirectory": "~/b", "lookIn": ["~/c", "~d", "e/~"]}}""");
         assertEquals(
-                new Profile.Store("/home/ann", "/home/ann/a", "/home/ann/b", 0, List.of("/home/ann/c", "~d", "e/~")),
+                new Profile.Store(
+                        "/home/ann", "/home/ann/a", "/home/ann/b", 0, List.of("/home/ann/c", "~d", "e/~"), true),
                 profile.store());
         assertEquals("/home/ann/s", profile.cluster().secretFile());
         assertEquals("/home/ann/keys/new", profile.api().keyFile());

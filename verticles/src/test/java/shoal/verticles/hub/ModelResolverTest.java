@@ -323,6 +323,42 @@ class ModelResolverTest {
         assertEquals(List.of(), hub.requests);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"ranges", "no ranges", "a byte that no sample sees"})
+    void anUpdateTakesUnchangedTensorsFromTheEarlierVersion(String kind) throws IOException {
+        hub.files.put("m.gguf", EditedModel.original());
+        resolve(NAME);
+        byte[] newer = EditedModel.updated();
+        if (kind.startsWith("a byte")) {
+            newer[newer.length / 3]++;
+        }
+        hub.files.put("m.gguf", newer);
+        hub.requests.clear();
+        hub.fault = exchange -> LocalHub.isDownload(exchange)
+                && (kind.equals("no ranges") ? LocalHub.content(exchange, newer, "") : LocalHub.range(exchange, newer));
+        environment.put("SHOAL_HUB_REFRESH", "1");
+
+        assertArrayEquals(newer, Files.readAllBytes(resolve(NAME)));
+        long asked = 0;
+        for (LocalHub.Request request : hub.downloads()) {
+            String[] range = (request.range().isEmpty() ? "bytes=0-" : request.range()).split("[=-]");
+            asked += (range.length > 2 ? Long.parseLong(range[2]) : newer.length) - Long.parseLong(range[1]);
+        }
+        assertEquals(kind.equals("ranges"), asked < newer.length / 5, asked + " bytes");
+    }
+
+    @Test
+    void usesAnotherProgramsCopyOnlyIfItsHashIsRight() throws IOException {
+        Path flat = folder(Map.of("renamed.gguf", publish("m-Q8_0.gguf", 100)));
+        byte[] sameSize = publish("m-Q4_0.gguf", 100);
+        environment.put("LLAMA_CACHE", flat.toString());
+
+        Path found = resolve(NAME + ":Q8_0");
+        assertTrue(found.endsWith("m-Q8_0.gguf") && Files.isSameFile(found, flat.resolve("renamed.gguf")));
+        assertEquals(List.of(), hub.downloads());
+        assertArrayEquals(sameSize, Files.readAllBytes(resolve(NAME + ":Q4_0")));
+    }
+
     private byte[] publish(String path, int size) {
         var bytes = new byte[size];
         random.nextBytes(bytes);

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.model.ModelFile;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Endpoint;
@@ -32,6 +34,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.hub.EditedModel;
 import shoal.verticles.store.StoredFile;
 
 /** Cuts of an unmodified model file on their way, and what is here already. */
@@ -148,6 +151,25 @@ class PartFetchTest {
                 network(first) + network(more) + network(whole),
                 "all three fetches together brought each byte once");
         assertEquals(-1, Files.mismatch(file, whole.path()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void anUpdateCostsItsHeaderAndTheChangedTensor(boolean whole) throws IOException {
+        Local.Part part = whole ? new Local.Part.Whole() : layers(1, 6);
+        Peer node = peer("node", Role.NODE);
+        long first = network(fetch(node, part, seeder()));
+
+        bytes = EditedModel.updated();
+        Path newer = directory.resolve("newer/stories.gguf");
+        Peer.write(newer, bytes);
+        Peer publisher = peer("publisher", Role.NODE, "store.seedDirectory=" + newer.getParent());
+        model = publisher.store.adopt(newer).metainfo();
+        long second = network(fetch(node, part, publisher));
+
+        // The header takes four pieces, the tensor three at most, and the edges of a cut two.
+        assertTrue(second <= 9 << 16 && second < first / 3, second + " after " + first);
+        requireRight(node.store.find(model.piecesRoot()).orElseThrow());
     }
 
     @Test

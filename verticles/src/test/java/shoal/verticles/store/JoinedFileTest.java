@@ -1,6 +1,7 @@
-package shoal.verticles.pieceserver;
+package shoal.verticles.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.SequencedMap;
 import java.util.stream.Stream;
@@ -22,7 +24,6 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.store.ShardStore;
 
 class JoinedFileTest {
     /** Tensors of odd sizes leave padding between them and at the end. */
@@ -61,6 +62,29 @@ class JoinedFileTest {
             Files.write(folder.resolve("1.gguf"), new byte[1_000]);
             assertThrows(IOException.class, () -> joined.read(0, whole.length, ByteBuffer.allocate(whole.length)));
             assertEquals(expected, joined.metainfo("m.gguf"), "known hashes need no reading");
+        }
+    }
+
+    @Test
+    void aSetIsFoundInPlaceByTheHashOfItsJoinedFile(@TempDir Path folder) throws IOException {
+        List<TensorInfo> tensors = Stream.of(3L, 8L)
+                .map(size -> new TensorInfo("t" + size, List.of(size), GgmlType.F32, 0))
+                .toList();
+        for (int part = 0; part < 2; part++) {
+            var keys = new LinkedHashMap<String, MetadataValue>();
+            keys.put("split.no", new MetadataValue.UInt16(part));
+            keys.put("split.count", new MetadataValue.UInt16(2));
+            Files.write(
+                    folder.resolve("m-0000" + (part + 1) + "-of-00002.gguf"), file(keys, List.of(tensors.get(part))));
+        }
+        try (ShardStore store = ShardStore.open(folder.resolve("store"), BlockHasher.plain())) {
+            Hash256 root = store.adopt(Files.write(folder.resolve("whole"), file(new LinkedHashMap<>(), tensors)))
+                    .piecesRoot();
+            var lookIn = new LookIn(store, List.of(folder));
+            assertEquals(
+                    folder.resolve("m-00001-of-00002.gguf"),
+                    Objects.requireNonNull(lookIn.joinedSet("m.gguf", root)).path());
+            assertNull(lookIn.joinedSet("m.gguf", Hash256.ZERO));
         }
     }
 

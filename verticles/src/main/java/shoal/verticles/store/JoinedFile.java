@@ -1,4 +1,4 @@
-package shoal.verticles.pieceserver;
+package shoal.verticles.store;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -21,13 +21,12 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.verticles.store.ShardStore;
 
 /**
  * The parts of a split set, read as the single GGUF file that joining them would give. Only the header is held in memory, and the
  * file is never written. Blocking; safe for several threads.
  */
-final class JoinedFile {
+public final class JoinedFile {
     private static final int BUFFER_BYTES = 64 * Pieces.BLOCK_SIZE;
 
     private final ShardStore store;
@@ -39,7 +38,7 @@ final class JoinedFile {
      * @param parts the pieces roots of whole files in the store
      * @throws MalformedException if they do not make one model
      */
-    JoinedFile(ShardStore store, List<Hash256> parts) throws IOException {
+    public JoinedFile(ShardStore store, List<Hash256> parts) throws IOException {
         this.store = store;
         this.parts = List.copyOf(parts);
         var headers = new ArrayList<Gguf>();
@@ -57,7 +56,7 @@ final class JoinedFile {
     }
 
     /** Hashes the file, unless the store has the hashes from an earlier start. */
-    Metainfo metainfo(String name) throws IOException {
+    public Metainfo metainfo(String name) throws IOException {
         var key = new ByteWriter().putHash(Hash256.sha256(layout.header()));
         parts.forEach(key::putHash);
         Path note = Files.createDirectories(store.root().resolve("joined"))
@@ -85,7 +84,7 @@ final class JoinedFile {
     }
 
     /** Appends size bytes from the offset to the target, or fewer at the end of the file. */
-    void read(long offset, int size, ByteBuffer target) throws IOException {
+    public void read(long offset, int size, ByteBuffer target) throws IOException {
         long end = Math.min(layout.size(), offset + size);
         long at = offset;
         if (at < layout.header().length) {
