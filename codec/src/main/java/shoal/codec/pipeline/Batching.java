@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.Slice;
 
 /**
@@ -257,7 +258,7 @@ final class Batching {
 
     private static Slice slice(Sequence sequence, int most) {
         int from = sequence.dispatched;
-        int to = Math.min(sequence.size(), from + most);
+        int to = PictureSpan.batchEnd(sequence.request.pictures(), from, Math.min(sequence.size(), from + most));
         boolean sample = to == sequence.size();
         if (!sequence.scores.areComplete()) {
             int known = sequence.scores.size();
@@ -333,7 +334,7 @@ final class Batching {
             int count = Math.min(sequence.refillEnd() - sequence.refillDispatched, room);
             add(sequence, SliceSnapshots.forRefill(sequence, refilling(sequence, count)));
             refillYields = sequence.computed - sequence.fromCopies() > LONG_REFILL;
-            if (room == 0 || slices.size() == Slice.MAX_SLICES) {
+            if (room <= 0 || slices.size() == Slice.MAX_SLICES) {
                 break;
             }
         }
@@ -344,6 +345,7 @@ final class Batching {
     private static Slice refilling(Sequence sequence, int count) {
         int from = sequence.refillDispatched;
         boolean copied = from > 0 && from == sequence.fromCopies();
-        return new Slice(sequence.id(), from, count, false, List.of(), 0, copied);
+        int to = PictureSpan.batchEnd(sequence.request.pictures(), from, from + count);
+        return new Slice(sequence.id(), from, to - from, false, List.of(), 0, copied);
     }
 }

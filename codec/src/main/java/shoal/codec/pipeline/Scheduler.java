@@ -14,6 +14,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -55,6 +56,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @param user generations of one user share what others leave
      * @param scorePrompt whether {@link Effect.PromptRead} is to have the log probabilities of the prompt's tokens
      * @param drafts whether guessed tokens may pass the stages too
+     * @param pictures those of the prompt, in order
      */
     public record Request(
             long session,
@@ -67,7 +69,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             int maxRecoveries,
             String user,
             boolean scorePrompt,
-            boolean drafts) {
+            boolean drafts,
+            List<PictureSpan> pictures) {
         public Request {
             requireRange("prompt tokens", promptSize, 1, tokens.size());
             requireRange("tokens", tokens.size(), promptSize, Frame.Activation.MAX_POSITION);
@@ -80,6 +83,35 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             }
             tokens = List.copyOf(tokens);
             endTokens = Set.copyOf(endTokens);
+            pictures = List.copyOf(pictures);
+        }
+
+        /** One without pictures. */
+        public Request(
+                long session,
+                List<Integer> tokens,
+                int promptSize,
+                SamplingState state,
+                int maxTokens,
+                Set<Integer> endTokens,
+                Sampling sampling,
+                int maxRecoveries,
+                String user,
+                boolean scorePrompt,
+                boolean drafts) {
+            this(
+                    session,
+                    tokens,
+                    promptSize,
+                    state,
+                    maxTokens,
+                    endTokens,
+                    sampling,
+                    maxRecoveries,
+                    user,
+                    scorePrompt,
+                    drafts,
+                    List.of());
         }
 
         /** One that allows drafts. */

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
@@ -137,7 +138,8 @@ final class Sequence {
     /** How many first tokens are the same in both. */
     int commonPrefix(Sequence other) {
         int differs = Arrays.mismatch(tokens, 0, size, other.tokens, 0, other.size);
-        return differs < 0 ? size : differs;
+        return Math.min(
+                differs < 0 ? size : differs, PictureSpan.commonPrefix(request.pictures(), other.request.pictures()));
     }
 
     int[] toArray() {
@@ -196,7 +198,8 @@ final class Sequence {
 
     /** Where a refill ends. It has at least one token, which tells that the copies before it are there. */
     int refillEnd() {
-        return Math.max(computed, fromCopies() + 1);
+        int end = Math.max(computed, fromCopies() + 1);
+        return PictureSpan.batchEnd(request.pictures(), end - 1, end);
     }
 
     /** Tokens that can go out as parts now. The last token of a scored prompt is none of them: it goes as a decode step. */

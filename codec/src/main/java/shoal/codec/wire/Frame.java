@@ -4,6 +4,7 @@ import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -34,6 +35,13 @@ public sealed interface Frame {
     static byte[] copy(ByteBuffer buffer) {
         var bytes = new byte[buffer.remaining()];
         buffer.get(buffer.position(), bytes);
+        return bytes;
+    }
+
+    /** Values as a frame carries them: little-endian F32. */
+    static ByteBuffer floats(float[] values, int from, int count) {
+        ByteBuffer bytes = ByteBuffer.allocate(count * Float.BYTES);
+        bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer().put(values, from, count);
         return bytes;
     }
 
@@ -1109,7 +1117,7 @@ public sealed interface Frame {
      * @param user the machine that asked
      */
     record DoorAsk(String method, String path, String lastEventId, String user, ByteBuffer body) implements Frame {
-        public static final int MAX_BODY_BYTES = 8 << 20;
+        public static final int MAX_BODY_BYTES = 32 << 20;
         public static final int MAX_PATH_BYTES = 8 * 1024;
 
         public DoorAsk {
@@ -1173,6 +1181,67 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.DIALED_BACK;
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- PICTURE
+
+    /** Asks for the vectors of a picture that is resized already. @param projector the node fetches it if it must */
+    record EncodePicture(FileEntry projector, int width, int height, ByteBuffer rgb) implements Frame {
+        public static final int MAX_BYTES = 48 << 20;
+
+        public EncodePicture {
+            requireRange("width", width, 1, MAX_BYTES);
+            requireRange("height", height, 1, MAX_BYTES / 3 / width);
+            requireRange("bytes of pixels", rgb.remaining(), 3L * width * height, 3L * width * height);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.ENCODE_PICTURE;
+        }
+    }
+
+    /** The next part of the answer to {@link EncodePicture}. @param values little-endian F32 */
+    record PictureVectors(ByteBuffer values) implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+
+        public PictureVectors {
+            requireRange("bytes of vectors", values.remaining(), Float.BYTES, MAX_BYTES);
+            requireRange("bytes after the last value", values.remaining() % Float.BYTES, 0, 0);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.PICTURE_VECTORS;
+        }
+    }
+
+    /**
+     * What the first stage must know of pictures for some tokens of the {@link TokenBatch} that follows on the same stream.
+     *
+     * @param firstRow counted through the micro-batch's tokens
+     * @param width values in a row; the stage's other values, and all rows that are not sent, are zero
+     * @param values little-endian F32
+     */
+    record PictureRows(long pipeline, Epoch epoch, int microBatch, int firstRow, int width, ByteBuffer values)
+            implements Frame {
+        public static final int MAX_BYTES = 2 << 20;
+
+        public PictureRows {
+            requireRange("first row", firstRow, 0, BatchHead.MAX_TOKENS - 1);
+            requireRange("width", width, 1, Activation.MAX_HIDDEN);
+            requireRange("bytes of rows", values.remaining(), 1, MAX_BYTES);
+            requireRange("bytes after the last row", values.remaining() % (Float.BYTES * width), 0, 0);
+        }
+
+        public int rowCount() {
+            return values.remaining() / (Float.BYTES * width);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.PICTURE_ROWS;
         }
     }
 }

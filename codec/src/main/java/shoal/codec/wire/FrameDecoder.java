@@ -166,17 +166,7 @@ public final class FrameDecoder {
             case ADD_PROVIDER -> new Frame.AddProvider(readRecord(c));
             case PROVIDER_ADDED -> new Frame.ProviderAdded(readFlag(c, "kept"));
             case LIST_FILES -> new Frame.ListFiles();
-            case FILE_LIST ->
-                new Frame.FileList(readList(
-                        c,
-                        "files",
-                        Frame.FileList.MAX_FILES,
-                        66,
-                        () -> new Frame.FileEntry(
-                                c.readHash("info-hash"),
-                                c.readHash("pieces root"),
-                                c.readText("file name", 255),
-                                c.readVarint("size", 0, Varint.MAX))));
+            case FILE_LIST -> new Frame.FileList(readList(c, "files", Frame.FileList.MAX_FILES, 66, () -> readFile(c)));
             case REQUEST_METADATA -> new Frame.RequestMetadata(c.readHash("hash"));
             case METADATA -> {
                 int size = (int) c.readVarint("info size", 1, Frame.Metadata.MAX_INFO_BYTES);
@@ -256,6 +246,18 @@ public final class FrameDecoder {
                         readEpoch(c),
                         c.readInt("batch"),
                         c.readSlice("vectors", c.remaining()));
+            case ENCODE_PICTURE ->
+                new Frame.EncodePicture(
+                        readFile(c), c.readInt("width"), c.readInt("height"), c.readSlice("pixels", c.remaining()));
+            case PICTURE_VECTORS -> new Frame.PictureVectors(c.readSlice("vectors", c.remaining()));
+            case PICTURE_ROWS ->
+                new Frame.PictureRows(
+                        c.readLong("pipeline"),
+                        readEpoch(c),
+                        c.readInt("micro-batch"),
+                        c.readUnsignedShort("first row"),
+                        c.readInt("width"),
+                        c.readSlice("rows", c.remaining()));
             case EMBED_FAILED ->
                 new Frame.EmbedFailed(
                         c.readLong("pipeline"),
@@ -651,5 +653,13 @@ public final class FrameDecoder {
             list.add(element.get());
         }
         return list;
+    }
+
+    private static Frame.FileEntry readFile(ByteCursor c) {
+        return new Frame.FileEntry(
+                c.readHash("info-hash"),
+                c.readHash("pieces root"),
+                c.readText("file name", 255),
+                c.readVarint("size", 0, Varint.MAX));
     }
 }

@@ -46,6 +46,9 @@ public final class FrameEncoder {
             case Frame.SnapshotPart part -> part.bytes();
             case Frame.Metadata metadata -> metadata.pieceLayer();
             case Frame.DoorAsk ask -> ask.body();
+            case Frame.EncodePicture picture -> picture.rgb();
+            case Frame.PictureVectors vectors -> vectors.values();
+            case Frame.PictureRows rows -> rows.values();
             case Frame.DoorBytes more -> more.bytes();
             default -> null;
         };
@@ -174,6 +177,15 @@ public final class FrameEncoder {
             }
             case Frame.Embedded f ->
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
+            case Frame.EncodePicture(Frame.FileEntry file, int width, int height, ByteBuffer _) -> {
+                w.putHash(file.infoHash()).putHash(file.piecesRoot()).putText(file.name());
+                w.putVarint(file.size()).putInt(width).putInt(height);
+            }
+            case Frame.PictureVectors _ -> {}
+            case Frame.PictureRows f -> {
+                w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.microBatch());
+                w.putShort(f.firstRow()).putInt(f.width());
+            }
             case Frame.EmbedFailed f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
                 w.putVarint(f.code().number()).putText(f.message());

@@ -47,6 +47,7 @@ public enum FrameType {
     KEY_VALUES(0x38, StreamKind.STAGE, Frame.KeyValues.MAX_BYTES + 512),
     COPY_TO(0x39, StreamKind.STAGE, 4 * 1024),
     SNAPSHOT_PART(0x3a, StreamKind.STAGE, Frame.SnapshotPart.MAX_BYTES + 512),
+    PICTURE_ROWS(0x3c, StreamKind.STAGE, Frame.PictureRows.MAX_BYTES + 32),
     EMBED(0x3d, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 512),
     EMBEDDED(0x3e, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 16),
     EMBED_FAILED(0x3f, StreamKind.STAGE, 2 * 1024),
@@ -82,9 +83,12 @@ public enum FrameType {
     DOOR_HEAD(0x71, StreamKind.DOOR, 2 * 1024),
     DOOR_BYTES(0x72, StreamKind.DOOR, Frame.DoorBytes.MAX_BYTES),
     DIAL_BACK(0x80, StreamKind.REACH, 512),
-    DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024);
+    DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024),
 
-    private static final FrameType[] BY_NUMBER = new FrameType[0x82];
+    ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
+    PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);
+
+    private static final FrameType[] BY_NUMBER = new FrameType[0x92];
 
     static {
         for (FrameType type : values()) {
@@ -173,6 +177,9 @@ public enum FrameType {
                             ASK_WAITING,
                             WAITING,
                             DIAL_BACK,
+                            PICTURE_ROWS,
+                            ENCODE_PICTURE,
+                            PICTURE_VECTORS,
                             DIALED_BACK -> false;
                 };
         boolean keepsAlive = this == PING && stream == StreamKind.CONTROL;

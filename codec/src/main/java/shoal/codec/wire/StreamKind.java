@@ -23,7 +23,9 @@ public enum StreamKind {
     /** A coordinator hands a program's HTTP request on to another one, whose model is asked for. */
     DOOR(8),
     /** A machine asks another one whether its TCP port can be reached from there. */
-    REACH(9);
+    REACH(9),
+    /** A coordinator has a node turn one picture into vectors. */
+    PICTURE(10);
 
     private final int number;
 
@@ -42,6 +44,6 @@ public enum StreamKind {
                 return kind;
             }
         }
-        throw new MalformedException("stream kind is " + number + ", allowed 0..9");
+        throw new MalformedException("stream kind is " + number + ", allowed 0..10");
     }
 }

@@ -16,6 +16,7 @@ import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 import shoal.codec.wire.BatchHead;
@@ -41,6 +42,10 @@ final class ServingWorld {
     int guessMicros;
 
     int frameTokens = BatchHead.MAX_TOKENS;
+
+    /** Those of the next request. */
+    List<PictureSpan> pictures = List.of();
+
     int fixedMicros = 1000;
     int tokenMicros = 100;
 
@@ -218,7 +223,9 @@ final class ServingWorld {
                 sampling,
                 1000,
                 user,
-                scored);
+                scored,
+                true,
+                pictures);
         var answer = new Answer(request);
         answers.put(session, answer);
         driver.feed(new Scheduler.Input.Submit(request));
@@ -376,6 +383,9 @@ final class ServingWorld {
             assertTrue(guessMicros > 0 || slice.guesses() == 0, "older nodes know no guesses");
             Answer answer = answers.get(slice.session());
             assertTrue(answer == null || !answer.isOver(), "work for a generation that is over");
+            for (PictureSpan span : answer == null ? List.<PictureSpan>of() : answer.request.pictures()) {
+                assertTrue(slice.end() <= span.first() || slice.end() >= span.end(), () -> slice + " cuts " + span);
+            }
         }
         if (tokens > 0 && proven) {
             batchSizes.add(tokens);

@@ -173,6 +173,10 @@ class FrameTest {
                 new Frame.Waiting("no node is left"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
+                new Frame.EncodePicture(
+                        new Frame.FileEntry(HASH, HASH, "mmproj.gguf", 9), 2, 1, ByteBuffer.allocate(6)),
+                new Frame.PictureVectors(ByteBuffer.allocate(8)),
+                new Frame.PictureRows(7, new Epoch(2), 3, 4, 5, ByteBuffer.allocate(40)),
                 new Frame.FollowJournal(HASH),
                 new Frame.JournalOpened(70_000),
                 new Frame.JournalPlaced("lanes-16", List.of(new Frame.StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
