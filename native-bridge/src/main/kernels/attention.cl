@@ -48,13 +48,8 @@ FUNCTION float value_of(GLOBAL const uchar *values, int slot, int c, int head_si
     return HALF_AT(start) * (float)(signed char)start[2 + c % PART];
 }
 
-/* A value beyond F16 is stored as NaN, which reaches the stage's results. An infinite key could vanish in the softmax instead. */
-FUNCTION float half_or_nan(float value) {
-    return fabs(value) < 65520.0f ? value : BITS_TO_FLOAT(0x7fc00000u);
-}
-
 #define STORE_PARAMETERS                                                                                                            \
-    GLOBAL const float *keys, GLOBAL const float *values, GLOBAL uchar *cache, GLOBAL const int *batch, int tokens, int kv_heads,   \
+    GLOBAL const float *keys, GLOBAL const float *values, GLOBAL uchar *cache, GLOBAL const int *batch, int tables, int kv_heads,   \
             int head_size, int count
 
 /* Keeps keys and values of tokens in their pages. One work-item per value: count = tokens * kv_heads * head_size. */
@@ -70,8 +65,8 @@ FUNCTION void store(STORE_PARAMETERS, const int type) {
     head = i / head_size % kv_heads;
     token = i / head_size / kv_heads;
     slot = batch[token] % PAGE;
-    key = cache + head_at(batch + batch[tokens + token], batch[token], kv_heads, head, head_size, type);
-    value = cache + head_at(batch + batch[tokens + token], batch[token], kv_heads, kv_heads + head, head_size, type)
+    key = cache + head_at(batch + batch[tables + token], batch[token], kv_heads, head, head_size, type);
+    value = cache + head_at(batch + batch[tables + token], batch[token], kv_heads, kv_heads + head, head_size, type)
             + slot * head_bytes(head_size, type);
     if (type == CACHE_F32) {
         ((GLOBAL float *)key)[c * PAGE + slot] = keys[i];
@@ -83,11 +78,11 @@ FUNCTION void store(STORE_PARAMETERS, const int type) {
 }
 
 KERNEL void store_f32(STORE_PARAMETERS) {
-    store(keys, values, cache, batch, tokens, kv_heads, head_size, count, CACHE_F32);
+    store(keys, values, cache, batch, tables, kv_heads, head_size, count, CACHE_F32);
 }
 
 KERNEL void store_f16(STORE_PARAMETERS) {
-    store(keys, values, cache, batch, tokens, kv_heads, head_size, count, CACHE_F16);
+    store(keys, values, cache, batch, tables, kv_heads, head_size, count, CACHE_F16);
 }
 
 /* As store. One work-item per PART values: count = tokens * kv_heads * head_size / PART. */
@@ -106,9 +101,9 @@ KERNEL void store_q8_0(STORE_PARAMETERS) {
     slot = batch[token] % PAGE;
     keys += (wide)i * PART;
     values += (wide)i * PART;
-    key = cache + head_at(batch + batch[tokens + token], batch[token], kv_heads, head, head_size, CACHE_Q8_0)
+    key = cache + head_at(batch + batch[tables + token], batch[token], kv_heads, head, head_size, CACHE_Q8_0)
             + block * KEY_BLOCK;
-    value = cache + head_at(batch + batch[tokens + token], batch[token], kv_heads, kv_heads + head, head_size, CACHE_Q8_0)
+    value = cache + head_at(batch + batch[tables + token], batch[token], kv_heads, kv_heads + head, head_size, CACHE_Q8_0)
             + slot * head_bytes(head_size, CACHE_Q8_0) + block * VALUE_BLOCK;
     greatest = greatest_of(keys);
     HALF_TO(half_or_nan(greatest / 127.0f), key + 2 * slot);
@@ -131,8 +126,8 @@ KERNEL void store_q8_0(STORE_PARAMETERS) {
 #define PARTITION (TEAMS * WIDE_LANES)
 
 #define SEEN_PARAMETERS                                                                                                             \
-    GLOBAL const float *queries, GLOBAL const uchar *cache, GLOBAL const int *batch, int tokens, int heads, int kv_heads,           \
-            int head_size, float scale, int window, float soft_cap
+    GLOBAL const float *queries, GLOBAL const uchar *cache, GLOBAL const int *batch, int tables, int heads, int kv_heads,           \
+            int head_size, float scale, int window, int last_at, float soft_cap
 
 #define RESULT_PARAMETERS                                                                                                           \
     GLOBAL const float *sinks, GLOBAL float *out, GLOBAL int *levels, GLOBAL float *scales, GLOBAL int *level_sums, int has_sinks,  \
@@ -144,7 +139,11 @@ typedef struct {
     float sums[MAX_HEAD / PARTITION];
 } Share;
 
+/* A negative window is a chunk, which begins at the multiples of its size. The last position seen is batch[last_at + token]. */
 FUNCTION int first_seen(int position, int window) {
+    if (window < 0) {
+        return position - position % -window;
+    }
     return window > 0 && position - window + 1 > 0 ? position - window + 1 : 0;
 }
 
@@ -163,13 +162,13 @@ FUNCTION void attend_partition(
     int lane = ITEM(0) % WIDE_LANES;
     int team = ITEM(0) / WIDE_LANES;
     int kv_head = head / (heads / kv_heads);
-    int position = batch[token];
-    int first = first_seen(position, window);
+    int position = batch[last_at + token];
+    int first = first_seen(batch[token], window);
     int base = partition * PARTITION + team * WIDE_LANES;
     int p = base + lane;
     int from = first > base ? first - base : 0; /* of the team's positions from..to-1 are seen */
     int to = position + 1 - base < WIDE_LANES ? position + 1 - base : WIDE_LANES;
-    GLOBAL const int *table = batch + batch[tokens + token];
+    GLOBAL const int *table = batch + batch[tables + token];
     float score = -INFINITY;
     if (lane >= from && lane < to) {
         GLOBAL const uchar *keys = cache + head_at(table, p, kv_heads, kv_head, head_size, type);
@@ -246,7 +245,7 @@ FUNCTION void attend(
         LOCAL float *parts) {
     int head = GROUP(0);
     int token = GROUP(1);
-    int last = batch[token] / PARTITION;
+    int last = batch[last_at + token] / PARTITION;
     Share all, one;
     begin_share(sinks, has_sinks, head, &all);
     for (int c = ITEM(0); c < head_size; c += PARTITION) {
@@ -257,7 +256,7 @@ FUNCTION void attend(
         float before = all.greatest;
         float kept, added;
         attend_partition(
-                queries, cache, batch, tokens, heads, kv_heads, head_size, scale, window, soft_cap, partition, head, token,
+                queries, cache, batch, tables, heads, kv_heads, head_size, scale, window, last_at, soft_cap, partition, head, token,
                 type, query, weights, scratch, parts, &one);
         all.greatest = fmax(before, one.greatest);
         kept = exponential(before - all.greatest);
@@ -288,7 +287,7 @@ FUNCTION void attend_part(
     int n = GROUP(1) % partitions;
     int partition = first_seen(batch[token], window) / PARTITION + n;
     Share one;
-    if (partition > batch[token] / PARTITION) {
+    if (partition > batch[last_at + token] / PARTITION) {
         return;
     }
     for (int c = ITEM(0); c < head_size; c += PARTITION) {
@@ -296,7 +295,7 @@ FUNCTION void attend_part(
     }
     BARRIER;
     attend_partition(
-            queries, cache, batch, tokens, heads, kv_heads, head_size, scale, window, soft_cap, partition, head, token, type,
+            queries, cache, batch, tables, heads, kv_heads, head_size, scale, window, last_at, soft_cap, partition, head, token, type,
             query, weights, scratch, parts, &one);
     shares += (((wide)token * heads + head) * partitions + n) * (head_size + 2);
     if (ITEM(0) == 0) {
@@ -318,15 +317,15 @@ FUNCTION void attend_part(
         SHARED float weights[PARTITION];                                                                                \
         SHARED float scratch[PARTITION];                                                                                \
         SHARED float parts[TEAMS * MAX_HEAD];                                                                           \
-        attend(queries, cache, batch, tokens, heads, kv_heads, head_size, scale, window, soft_cap, sinks, out, levels,  \
-                scales, level_sums, has_sinks, rounds, CACHE_TYPE, query, weights, scratch, parts);                     \
+        attend(queries, cache, batch, tables, heads, kv_heads, head_size, scale, window, last_at, soft_cap, sinks, out, \
+                levels, scales, level_sums, has_sinks, rounds, CACHE_TYPE, query, weights, scratch, parts);             \
     }                                                                                                                   \
     KERNEL void NAME##_part(SEEN_PARAMETERS, GLOBAL float *shares, int partitions) {                                    \
         SHARED float query[MAX_HEAD];                                                                                   \
         SHARED float weights[PARTITION];                                                                                \
         SHARED float scratch[PARTITION];                                                                                \
         SHARED float parts[TEAMS * MAX_HEAD];                                                                           \
-        attend_part(queries, cache, batch, tokens, heads, kv_heads, head_size, scale, window, soft_cap, shares,         \
+        attend_part(queries, cache, batch, tables, heads, kv_heads, head_size, scale, window, last_at, soft_cap, shares,\
                 partitions, CACHE_TYPE, query, weights, scratch, parts);                                                \
     }
 
@@ -336,7 +335,8 @@ ATTENTION(attention_q8_0, CACHE_Q8_0)
 
 /* Adds up what attend_part made, in the order of attend. One group of TEAMS per head (dimension 0) and token (1). */
 KERNEL void attention_join(
-        GLOBAL const float *shares, GLOBAL const int *batch, RESULT_PARAMETERS, int heads, int head_size, int window, int partitions) {
+        GLOBAL const float *shares, GLOBAL const int *batch, RESULT_PARAMETERS, int heads, int head_size, int window,
+        int last_at, int partitions) {
     SHARED float greatest[PARTITION];
     SHARED float kept[PARTITION];
     SHARED float added[PARTITION];
@@ -344,7 +344,7 @@ KERNEL void attention_join(
     int item = ITEM(0);
     int head = GROUP(0);
     int token = GROUP(1);
-    int count = batch[token] / PARTITION - first_seen(batch[token], window) / PARTITION + 1;
+    int count = batch[last_at + token] / PARTITION - first_seen(batch[token], window) / PARTITION + 1;
     Share all;
     begin_share(sinks, has_sinks, head, &all);
     shares += ((wide)token * heads + head) * partitions * (head_size + 2);

@@ -164,19 +164,6 @@ KERNEL void rope(
     row[second] = a * s + b * c;
 }
 
-/* gating: 0 SILU, 1 GELU, 2 clamped SILU. */
-FUNCTION float gated(float g, float u, int gating) {
-    if (gating == 0) {
-        return g / (1.0f + exponential(-g)) * u;
-    }
-    if (gating == 1) {
-        return gelu_of(g) * u;
-    }
-    g = fmin(g, 7.0f);
-    u = fmax(fmin(u, 7.0f), -7.0f);
-    return g / (1.0f + exponential(-1.702f * g)) * (u + 1.0f);
-}
-
 /* gates[i] = gated of gates[i] and up[i]. One work-item per value. */
 KERNEL void gate(GLOBAL float *gates, GLOBAL const float *up, int gating, int count) {
     int i = GROUP(0) * ITEMS(0) + ITEM(0);

@@ -56,6 +56,7 @@ FUNCTION int dot4(int a, int b, int sum) {
 #define HALF_TO(value, bytes) half_to(value, (unsigned short *)(bytes))
 #define SQRT(x) sqrtf(x)
 #define fma(a, b, c) fmaf(a, b, c)
+#define log1p(a) log1pf(a)
 #define fabs(a) fabsf(a)
 #define fmax(a, b) fmaxf(a, b)
 #define fmin(a, b) fminf(a, b)
@@ -305,6 +306,24 @@ FUNCTION float all_max(float value, LOCAL float *scratch) {
     }
     BARRIER;
     return greatest;
+}
+
+/* gating: 0 SILU, 1 GELU, 2 clamped SILU. */
+FUNCTION float gated(float g, float u, int gating) {
+    if (gating == 0) {
+        return g / (1.0f + exponential(-g)) * u;
+    }
+    if (gating == 1) {
+        return gelu_of(g) * u;
+    }
+    g = fmin(g, 7.0f);
+    u = fmax(fmin(u, 7.0f), -7.0f);
+    return g / (1.0f + exponential(-1.702f * g)) * (u + 1.0f);
+}
+
+/* A value beyond F16 is stored as NaN, which reaches the stage's results. An infinite key could vanish in the softmax instead. */
+FUNCTION float half_or_nan(float value) {
+    return fabs(value) < 65520.0f ? value : BITS_TO_FLOAT(0x7fc00000u);
 }
 
 #endif

@@ -28,19 +28,15 @@ public final class LayerBytes {
         if (model.metadata().keySet().stream().anyMatch(key -> key.startsWith(ShardKeys.PREFIX))) {
             return List.of(new ByteRange(0, fileSize));
         }
-        int count = SplitPlanner.layerCount(model);
+        var places = new TensorPlaces(model);
+        int count = places.layers();
         if (layers.last() >= count) {
             throw new MalformedException("layers " + layers + " are asked for, the model has 0-" + (count - 1));
         }
-        boolean tied = SplitPlanner.hasTiedHead(model);
         var ranges = new ArrayList<ByteRange>();
         ranges.add(header(model));
         for (TensorInfo tensor : model.tensors()) {
-            int layer = SplitPlanner.layerOf(tensor.name(), count);
-            boolean needed = layer >= 0
-                    ? layers.contains(layer)
-                    : SplitPlanner.belongs(tensor.name(), layers.first() == 0, layers.last() == count - 1, tied);
-            if (needed) {
+            if (places.isNeeded(tensor.name(), layers)) {
                 ranges.add(new ByteRange(model.fileOffset(tensor), tensor.sizeBytes()));
             }
         }

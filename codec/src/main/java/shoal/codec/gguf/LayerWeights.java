@@ -19,22 +19,24 @@ public final class LayerWeights {
 
     /** Each layer of an unsplit model, cut as finely as it can be. @throws shoal.codec.base.MalformedException if its layers make no sense */
     public static List<Part> ofLayers(Gguf model) {
-        int count = SplitPlanner.layerCount(model);
+        var places = new TensorPlaces(model);
+        int count = places.layers();
         var memory = new long[count];
         var token = new long[count];
-        boolean tied = SplitPlanner.hasTiedHead(model);
         for (TensorInfo tensor : model.tensors()) {
-            int layer = SplitPlanner.layerOf(tensor.name(), count);
+            int passedIn = places.passedIn(tensor.name());
+            if (passedIn >= 0) {
+                token[passedIn] += tensor.sizeBytes();
+            }
+            int layer = places.layerOf(tensor.name());
             if (layer >= 0) {
                 memory[layer] += tensor.sizeBytes();
-                token[layer] += tensor.sizeBytes();
                 continue;
             }
-            boolean first = SplitPlanner.belongs(tensor.name(), true, false, tied);
-            boolean last = SplitPlanner.belongs(tensor.name(), false, true, tied);
+            boolean first = places.belongs(tensor.name(), true, false);
+            boolean last = places.belongs(tensor.name(), false, true);
             memory[0] += first ? tensor.sizeBytes() : 0;
             memory[count - 1] += last && (count > 1 || !first) ? tensor.sizeBytes() : 0;
-            token[count - 1] += last ? tensor.sizeBytes() : 0;
         }
         var parts = new ArrayList<Part>();
         for (int layer = 0; layer < count; layer++) {
@@ -71,16 +73,9 @@ public final class LayerWeights {
 
     /** The tensors of these layers of a model or a shard that each token passes. */
     public static List<TensorInfo> passed(Gguf file, LayerRange layers) {
-        int count = SplitPlanner.layerCount(file);
-        boolean last = layers.last() == count - 1;
-        boolean tied = SplitPlanner.hasTiedHead(file);
+        var places = new TensorPlaces(file);
         return file.tensors().stream()
-                .filter(tensor -> {
-                    int layer = SplitPlanner.layerOf(tensor.name(), count);
-                    return layer >= 0
-                            ? layers.contains(layer)
-                            : last && SplitPlanner.belongs(tensor.name(), false, true, tied);
-                })
+                .filter(tensor -> layers.contains(places.passedIn(tensor.name())))
                 .toList();
     }
 

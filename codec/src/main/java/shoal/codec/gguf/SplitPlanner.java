@@ -36,9 +36,8 @@ public final class SplitPlanner {
             throw new MalformedException("shard count is " + shardCount + ", allowed 1.." + layerCount
                     + ": the model has " + layerCount + " layers and a shard holds at least one");
         }
-        var weights = weighed.layerBytes.clone();
-        weights[layerCount - 1] += weighed.lastBytes;
-        return plan(model, modelRoot, modelName, modelSize, weighed.layerBytes, balance(weights, shardCount));
+        return plan(
+                model, modelRoot, modelName, modelSize, weighed.layerBytes, balance(weighed.tokenBytes, shardCount));
     }
 
     /**
@@ -64,8 +63,8 @@ public final class SplitPlanner {
         return plan(set, modelRoot, modelName, modelSize, layerBytes, ranges);
     }
 
-    /** Bytes of tensors: of each layer, and of those that only a last shard needs. */
-    private record Weighed(long[] layerBytes, long lastBytes) {}
+    /** Bytes of tensors: those of each layer, and those that a token passes there. */
+    private record Weighed(long[] layerBytes, long[] tokenBytes) {}
 
     private static Weighed weigh(SplitSet model) {
         Gguf whole = model.whole();
@@ -75,19 +74,17 @@ public final class SplitPlanner {
                         + "). Split the whole model, or join its shards first");
             }
         }
-        int layerCount = layerCount(whole);
-        var layerBytes = new long[layerCount];
-        long lastBytes = 0;
-        boolean tied = hasTiedHead(whole);
+        var places = new TensorPlaces(whole);
+        var layerBytes = new long[places.layers()];
+        var tokenBytes = new long[places.layers()];
         for (TensorInfo tensor : whole.tensors()) {
-            int layer = layerOf(tensor.name(), layerCount);
+            int layer = places.passedIn(tensor.name());
             if (layer >= 0) {
-                layerBytes[layer] += tensor.sizeBytes();
-                continue;
+                tokenBytes[layer] += tensor.sizeBytes();
+                layerBytes[layer] += places.layerOf(tensor.name()) >= 0 ? tensor.sizeBytes() : 0;
             }
-            lastBytes += belongs(tensor.name(), false, true, tied) ? tensor.sizeBytes() : 0;
         }
-        return new Weighed(layerBytes, lastBytes);
+        return new Weighed(layerBytes, tokenBytes);
     }
 
     private static SplitPlan plan(
@@ -100,7 +97,7 @@ public final class SplitPlanner {
         Gguf whole = model.whole();
         int layerCount = layerBytes.length;
         int shardCount = ranges.size();
-        boolean tied = hasTiedHead(whole);
+        var places = new TensorPlaces(whole);
         var shardOfLayer = new int[layerCount];
         var tensors = new ArrayList<List<Integer>>();
         for (int i = 0; i < shardCount; i++) {
@@ -109,13 +106,13 @@ public final class SplitPlanner {
         }
         for (int number = 0; number < whole.tensors().size(); number++) {
             String name = whole.tensors().get(number).name();
-            int layer = layerOf(name, layerCount);
+            int layer = places.layerOf(name);
             if (layer >= 0) {
                 tensors.get(shardOfLayer[layer]).add(number);
                 continue;
             }
             for (int i = 0; i < shardCount; i++) {
-                if (belongs(name, i == 0, i == shardCount - 1, tied)) {
+                if (places.isNeeded(name, ranges.get(i))) {
                     tensors.get(i).add(number);
                 }
             }
@@ -125,16 +122,6 @@ public final class SplitPlanner {
             shards.add(new SplitPlan.Shard(i, ranges.get(i), tensors.get(i)));
         }
         return new SplitPlan(model, modelRoot, modelName, modelSize, layerBytes, shards);
-    }
-
-    /** The model's number of layers, {@code <architecture>.block_count}. @throws MalformedException if it makes no sense */
-    static int layerCount(Gguf whole) {
-        String key = whole.architecture() + ".block_count";
-        int count = whole.requiredInt(key);
-        if (count < 1 || count > LayerRange.MAX_LAYERS) {
-            throw new MalformedException(key + " is " + count + ", allowed 1.." + LayerRange.MAX_LAYERS);
-        }
-        return count;
     }
 
     /** N of {@code blk.N.…}, -1 for a tensor outside of the layers. @throws MalformedException if N is past the last layer */
@@ -158,20 +145,6 @@ public final class SplitPlanner {
     /** Whether the token embedding is also the output matrix. A model that pools has no output matrix. */
     public static boolean hasTiedHead(Gguf model) {
         return model.tensor("output.weight") == null && model.intValue(model.architecture() + ".pooling_type", 0) <= 0;
-    }
-
-    /** Whether a tensor outside of the layers belongs to a shard that is the first, the last, both or neither. */
-    static boolean belongs(String name, boolean first, boolean last, boolean tied) {
-        if (name.equals("token_embd.weight") && tied) {
-            return first || last;
-        }
-        if (name.startsWith("token_embd") || name.startsWith("token_types") || name.startsWith("position_embd")) {
-            return first;
-        }
-        if (name.startsWith("output") || name.startsWith("cls") || name.startsWith("dense_")) {
-            return last;
-        }
-        return true;
     }
 
     /** Cuts the layers into count ranges, none empty, with the smallest possible heaviest range. */

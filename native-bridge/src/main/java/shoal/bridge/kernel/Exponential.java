@@ -52,6 +52,11 @@ public final class Exponential {
         return Float.intBitsToFloat((exponent + 127) << 23);
     }
 
+    /** ln(1 + e^x). */
+    public static float softplus(float x) {
+        return x > 20 ? x : (float) StrictMath.log1p(exp(x));
+    }
+
     /** x / (1 + e^-x). */
     public static float silu(float x) {
         return x / (1f + exp(-x));

@@ -145,17 +145,16 @@ public final class KeyValuePages {
         return Math.ceilDiv(positions, CacheShape.PAGE_POSITIONS);
     }
 
-    /** One layer's pages, one after another. */
-    public MemorySegment layer(int layer) {
-        long size = pages() * shape.layerPageBytes();
-        return bytes.asSlice(layer * size, size);
+    /** The pages of one of the shape's parts, one after another. Most families have one part for each layer. */
+    public MemorySegment layer(int part) {
+        return bytes.asSlice(
+                pages() * shape.offset(part), pages() * shape.part(part).blockBytes(shape.type()));
     }
 
     /** Some layers of these, in the same memory. */
     KeyValuePages layers(int first, int count) {
-        long size = pages() * shape.layerPageBytes();
-        CacheShape part = new CacheShape(count, shape.kvHeads(), shape.headSize(), shape.type());
-        MemorySegment slice = bytes.asSlice(first * size, count * size);
+        CacheShape part = shape.slice(first, count);
+        MemorySegment slice = bytes.asSlice(pages() * shape.slice(0, first).pageBytes(), pages() * part.pageBytes());
         return new KeyValuePages(part, this.first, positions, slice, slice);
     }
 
@@ -180,45 +179,11 @@ public final class KeyValuePages {
 
     /** Writes 0 behind the last position, where a page may have what others left. Whoever copies pages here asks for it. */
     public void clearBehind() {
-        int used = positions % CacheShape.PAGE_POSITIONS;
-        if (used == 0) {
-            return;
-        }
-        long headBytes = shape.type().headBytes(shape.headSize());
-        for (int layer = 0; layer < shape.layers(); layer++) {
-            MemorySegment page = layer(layer).asSlice((pages() - 1) * shape.layerPageBytes());
-            for (int head = 0; head < shape.kvHeads(); head++) {
-                clearKeys(page.asSlice(head * CacheShape.PAGE_POSITIONS * headBytes), used);
-                page.asSlice(
-                                ((shape.kvHeads() + head) * (long) CacheShape.PAGE_POSITIONS + used) * headBytes,
-                                (CacheShape.PAGE_POSITIONS - used) * headBytes)
-                        .fill((byte) 0);
+        for (int i = 0; i < shape.parts().size(); i++) {
+            if (shape.part(i).pool() == CachePart.Pool.PAGES) {
+                shape.part(i).clearUnused(layer(i), first, first + positions, shape.type());
             }
         }
-    }
-
-    /** Of one head: rows of a page's positions, one value each; as 8 bits a row of scales before every 32 of levels. */
-    private void clearKeys(MemorySegment keys, int used) {
-        switch (shape.type()) {
-            case F32 -> clearRows(keys, 0, shape.headSize(), Float.BYTES, used);
-            case F16 -> clearRows(keys, 0, shape.headSize(), Short.BYTES, used);
-            case Q8_0 -> {
-                long at = 0;
-                for (int c = 0; c < shape.headSize(); c += CacheType.BLOCK) {
-                    at = clearRows(keys, at, 1, Short.BYTES, used);
-                    at = clearRows(keys, at, CacheType.BLOCK, 1, used);
-                }
-            }
-        }
-    }
-
-    private static long clearRows(MemorySegment keys, long at, int rows, int valueBytes, int used) {
-        long rowBytes = (long) CacheShape.PAGE_POSITIONS * valueBytes;
-        for (int row = 0; row < rows; row++) {
-            keys.asSlice(at + row * rowBytes + (long) used * valueBytes, rowBytes - (long) used * valueBytes)
-                    .fill((byte) 0);
-        }
-        return at + rows * rowBytes;
     }
 
     /** All of it behind its header, to be sent. Only of what was {@link #allocate}d and filled, or {@link #read}. */

@@ -1,5 +1,8 @@
 package shoal.bridge.kernel;
 
+import java.util.List;
+import java.util.function.IntUnaryOperator;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 
@@ -32,7 +35,7 @@ public sealed interface Op {
     /** Turns pairs of each head of values, in place, by the angle of the token's position. values: (T, heads * headSize). */
     record Rope(Slot values, int heads, int headSize, RopeTable table) implements Op {}
 
-    /** Keeps the keys and values of the batch's tokens in their sequences. layer counts from 0 within the stage. */
+    /** Keeps the keys and values of the batch's tokens in their sequences. layer is an index into {@link CacheShape#parts}. */
     record Store(int layer, Slot keys, Slot values) implements Op {}
 
     /**
@@ -71,7 +74,7 @@ public sealed interface Op {
     /** gate[t,c] = gating of gate[t,c] and up[t,c]. */
     record Gate(Slot gate, Slot up, Gating gating) implements Op {}
 
-    /** How a feed-forward layer's two halves meet. */
+    /** How a feed-forward layer's two halves meet. The device kernels number them in this order. */
     enum Gating {
         /** silu(gate) * up, silu(x) = x / (1 + exp(-x)) (SwiGLU). */
         SILU,
@@ -95,6 +98,25 @@ public sealed interface Op {
 
     /** sum[t,c] += term[t,c] / (1 + exp(-gate[t])). gate: (T, 1). */
     record AddGated(Slot term, Slot gate, Slot sum) implements Op {}
+
+    /** Operations that list their own operands, so that code which cuts or uploads a program needs no case for each. */
+    sealed interface Described extends Op permits RowOp, ProductOp, CacheOp {
+        OpUse use();
+
+        /** The vectors that it reads; an absent one is null. */
+        default List<float @Nullable []> vectors() {
+            return List.of();
+        }
+
+        default List<PreparedWeights> matrices() {
+            return List.of();
+        }
+
+        /** The same operation on other parts of the cache, and with other matrices. */
+        default Op with(IntUnaryOperator parts, UnaryOperator<PreparedWeights> weights) {
+            return this;
+        }
+    }
 
     /** Operations of encoders. Only CPU kernels have them, and each slice of a batch must be a whole text. */
     sealed interface WholeText extends Op {}

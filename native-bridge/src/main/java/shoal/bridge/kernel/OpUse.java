@@ -1,6 +1,8 @@
 package shoal.bridge.kernel;
 
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,8 +16,19 @@ public record OpUse(List<Slot> reads, @Nullable Slot overwritten) {
         reads = List.copyOf(reads);
     }
 
+    /** Overwrites one slot from the others that are there. */
+    static OpUse writes(@Nullable Slot out, @Nullable Slot... reads) {
+        return new OpUse(Arrays.stream(reads).filter(Objects::nonNull).toList(), out);
+    }
+
+    /** Reads the slots that are there, and may change them in place. */
+    static OpUse touches(@Nullable Slot... slots) {
+        return writes(null, slots);
+    }
+
     public static OpUse of(Op op) {
         return switch (op) {
+            case Op.Described described -> described.use();
             case Op.Embed(PreparedWeights _, Slot out) -> new OpUse(List.of(), out);
             case Op.RmsNorm norm -> new OpUse(List.of(norm.in()), norm.out());
             case Op.LayerNorm norm -> new OpUse(List.of(norm.in()), norm.out());

@@ -3,9 +3,10 @@ package shoal.bridge.kernel;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.IntUnaryOperator;
 import java.util.function.UnaryOperator;
 
-/** Cuts a program between two of its layers, where a single slot carries everything on. */
+/** Cuts a program between two of its layers. */
 public final class ProgramCut {
     private final StageProgram program;
 
@@ -16,6 +17,10 @@ public final class ProgramCut {
         this.program = program;
         BitSet live = new BitSet();
         live.set(program.output().index());
+        Slot finalStates = program.finalStates();
+        if (finalStates != null) {
+            live.set(finalStates.index());
+        }
         program.head().reversed().forEach(op -> passBack(op, live));
         for (Op op : program.body().reversed()) {
             passBack(op, live);
@@ -39,34 +44,89 @@ public final class ProgramCut {
      * @throws IllegalArgumentException if more than one slot is needed behind it
      */
     public Place placeBehind(int layers) {
-        int at = place(layers);
-        return new Place(at, program.slots().get(liveBefore.get(at).nextSetBit(0)));
+        List<Slot> carried = carriedInto(layers);
+        if (carried.size() > 1) {
+            throw new IllegalArgumentException("layer " + layers + " needs more than one slot of those before it");
+        }
+        return new Place(start(layers), carried.getFirst());
     }
 
-    /** @param layers of the first half, 1 up to one less than the program has */
+    /** The index of a layer's first operation. What precedes layer 0 counts with it, and what follows the last layer with that. */
+    public int start(int layer) {
+        if (layer == 0) {
+            return 0;
+        }
+        if (layer == program.cache().layers()) {
+            return program.body().size();
+        }
+        return program.layerStarts().isEmpty()
+                ? place(layer)
+                : program.layerStarts().get(layer);
+    }
+
+    /** The slots that a layer and those behind it need of the earlier ones. */
+    public List<Slot> carriedInto(int layer) {
+        return liveBefore.get(start(layer)).stream()
+                .mapToObj(program.slots()::get)
+                .toList();
+    }
+
+    /** Whether no later layer reads the cache of these first ones. */
+    boolean canCutBehind(int layers) {
+        var used = new BitSet();
+        for (Op op : program.body().subList(start(layers), program.body().size())) {
+            changed(
+                    op,
+                    part -> {
+                        used.set(part);
+                        return part;
+                    },
+                    UnaryOperator.identity());
+        }
+        return used.stream().allMatch(part -> program.cache().part(part).layer() >= layers);
+    }
+
+    /** @param layers of the first half, for which {@link #canCutBehind} holds */
     Halves behind(int layers) {
-        Place place = placeBehind(layers);
-        int at = place.operation();
-        Slot carried = place.carried();
-        CacheShape cache = program.cache();
-        List<Op> rest = program.body().subList(at, program.body().size()).stream()
-                .map(op -> changed(op, layers, UnaryOperator.identity()))
+        int at = start(layers);
+        CacheShape front = program.cache().slice(0, layers);
+        CacheShape back = program.cache().slice(layers, program.cache().layers() - layers);
+        List<Slot> slots = new ArrayList<>(program.slots());
+        List<Op> first = new ArrayList<>(program.body().subList(0, at));
+        List<Op> second = new ArrayList<>();
+        List<Slot> carried = carriedInto(layers);
+        Slot row = carried.getFirst();
+        if (carried.size() > 1) {
+            row = new Slot(
+                    slots.size(),
+                    "between kernels",
+                    carried.stream().mapToInt(Slot::width).sum());
+            slots.add(row);
+            first.add(RowOp.Gather.join(carried, row));
+            second.addAll(RowOp.Gather.split(row, carried));
+        }
+        int shift = at - second.size();
+        for (Op op : program.body().subList(at, program.body().size())) {
+            second.add(changed(op, part -> part - front.parts().size(), UnaryOperator.identity()));
+        }
+        List<Integer> firstStarts = program.layerStarts().stream().limit(layers).toList();
+        List<Integer> secondStarts = program.layerStarts().stream()
+                .skip(layers)
+                .map(start -> start - shift)
                 .toList();
         return new Halves(
                 new StageProgram(
-                        program.slots(),
-                        program.input(),
-                        carried,
-                        program.body().subList(0, at),
-                        List.of(),
-                        new CacheShape(layers, cache.kvHeads(), cache.headSize(), cache.type())),
+                        slots, program.input(), row, first, List.of(), front, firstStarts, program.pictures(), null),
                 new StageProgram(
-                        program.slots(),
-                        carried,
+                        slots,
+                        row,
                         program.output(),
-                        rest,
+                        second,
                         program.head(),
-                        new CacheShape(cache.layers() - layers, cache.kvHeads(), cache.headSize(), cache.type())));
+                        back,
+                        secondStarts,
+                        null,
+                        program.finalStates()));
     }
 
     /** The last place before a layer keeps its keys at which one slot is live. */
@@ -102,20 +162,27 @@ public final class ProgramCut {
                 program.slots(),
                 program.input(),
                 program.output(),
-                program.body().stream().map(op -> changed(op, 0, weights)).toList(),
-                program.head().stream().map(op -> changed(op, 0, weights)).toList(),
-                program.cache());
+                program.body().stream()
+                        .map(op -> changed(op, part -> part, weights))
+                        .toList(),
+                program.head().stream()
+                        .map(op -> changed(op, part -> part, weights))
+                        .toList(),
+                program.cache(),
+                program.layerStarts(),
+                program.pictures(),
+                program.finalStates());
     }
 
-    /** @param layers by which the operation's layer moves to the front */
-    private static Op changed(Op op, int layers, UnaryOperator<PreparedWeights> weights) {
+    private static Op changed(Op op, IntUnaryOperator parts, UnaryOperator<PreparedWeights> weights) {
         return switch (op) {
+            case Op.Described described -> described.with(parts, weights);
             case Op.Embed(PreparedWeights table, Slot out) -> new Op.Embed(weights.apply(table), out);
             case Op.MatMul product ->
                 new Op.MatMul(weights.apply(product.weights()), product.bias(), product.in(), product.out());
-            case Op.Store(int layer, Slot keys, Slot values) -> new Op.Store(layer - layers, keys, values);
+            case Op.Store(int layer, Slot keys, Slot values) -> new Op.Store(parts.applyAsInt(layer), keys, values);
             case Op.Attention(int layer, Slot queries, int heads, Op.Scores scores, Slot out) ->
-                new Op.Attention(layer - layers, queries, heads, scores, out);
+                new Op.Attention(parts.applyAsInt(layer), queries, heads, scores, out);
             case Op.Experts experts ->
                 new Op.Experts(
                         experts.in(),
@@ -129,7 +196,7 @@ public final class ProgramCut {
                         experts.normalise(),
                         experts.out());
             case Op.BidirectionalAttention(int layer, Slot queries, int heads, float scale, int reach, Slot out) ->
-                new Op.BidirectionalAttention(layer - layers, queries, heads, scale, reach, out);
+                new Op.BidirectionalAttention(parts.applyAsInt(layer), queries, heads, scale, reach, out);
             case Op.AddPositions(PreparedWeights table, Slot values) ->
                 new Op.AddPositions(weights.apply(table), values);
             case Op.AddTokenTypes(PreparedWeights table, int separator, Slot values) ->

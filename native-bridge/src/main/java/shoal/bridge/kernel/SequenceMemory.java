@@ -1,5 +1,7 @@
 package shoal.bridge.kernel;
 
+import java.lang.foreign.MemorySegment;
+
 /**
  * Keys and values of one sequence in one stage, in a provider's memory. Grows as positions are written. One thread at a
  * time; close when no batch that names it is running.
@@ -21,6 +23,32 @@ public interface SequenceMemory extends AutoCloseable {
      * @throws IllegalArgumentException if there are fewer positions
      */
     SequenceMemory fork(int positions);
+
+    /**
+     * The greatest length, at most this one, that {@link #truncate}, {@link #fork} and a batch accept. Where the shape {@link
+     * CacheShape#needsSnapshots needs snapshots}, those are the present length, each snapshot, and 0. Going back drops later snapshots,
+     * and a fork inherits the earlier ones.
+     */
+    default int resumePoint(int position) {
+        return Math.min(position, length());
+    }
+
+    /** Keeps a snapshot at the present length, if the shape needs any. It takes memory once the sequence goes on. */
+    default void snapshot() {}
+
+    /** The lengths at which snapshots are kept, rising. */
+    default int[] snapshots() {
+        return new int[0];
+    }
+
+    /** Does nothing if there is no snapshot at this length. */
+    default void dropSnapshot(int length) {}
+
+    /** Writes {@link CacheShape#snapshotBytes} bytes. @throws IllegalArgumentException if the length is no resume point */
+    default void copySnapshotTo(int length, MemorySegment to) {}
+
+    /** Takes up what {@link #copySnapshotTo} wrote for the present length. After {@link #copyFrom} the sequence needs it to go on. */
+    default void copySnapshotFrom(MemorySegment from) {}
 
     /** What a position leaves behind. */
     CacheShape shape();
@@ -45,7 +73,7 @@ public interface SequenceMemory extends AutoCloseable {
      */
     void copyFrom(KeyValuePages from);
 
-    /** Bytes of the pages that it holds, shared ones included. */
+    /** Bytes of the pages and snapshots that it holds, shared ones included. */
     long sizeBytes();
 
     @Override

@@ -78,8 +78,12 @@ public final class SplitKernels implements Kernels {
                     parts.add(new SplitStage.Part(kernels, taken, kernels.compile(taken), done, layers - 1));
                     break;
                 }
+                var cut = new ProgramCut(rest);
+                while (count > 0 && !cut.canCutBehind(count)) {
+                    count--;
+                }
                 if (count > 0) {
-                    ProgramCut.Halves halves = new ProgramCut(rest).behind(count);
+                    ProgramCut.Halves halves = cut.behind(count);
                     StageProgram first = takenOver(halves.first(), kernels);
                     parts.add(new SplitStage.Part(kernels, first, kernels.compile(first), done, done + count - 1));
                     rest = halves.second();
@@ -92,7 +96,7 @@ public final class SplitKernels implements Kernels {
         }
         boolean asWished = parts.size() == 1
                 && parts.getFirst().kernels() == shares.getFirst().kernels();
-        return asWished ? parts.getFirst().stage() : new SplitStage(parts);
+        return asWished ? parts.getFirst().stage() : new SplitStage(parts, program.cache());
     }
 
     private static int layersOf(Share share, StageProgram program) {

@@ -5,19 +5,23 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
 
 /** A stage whose layers are spread over several kernels. Activations between them lie outside the heap, in memory that this owns. */
 final class SplitStage implements CompiledStage {
     private final List<Part> parts;
+    private final CacheShape shape;
     private @Nullable Arena arena;
     private final MemorySegment[] between;
 
     /** @param first, last layers of the whole stage, counted from 0 */
     record Part(Kernels kernels, StageProgram program, CompiledStage stage, int first, int last) {}
 
-    SplitStage(List<Part> parts) {
+    SplitStage(List<Part> parts, CacheShape shape) {
+        this.shape = shape;
         this.parts = List.copyOf(parts);
         between = new MemorySegment[parts.size() - 1];
         Arrays.fill(between, MemorySegment.NULL);
@@ -45,14 +49,62 @@ final class SplitStage implements CompiledStage {
 
         @Override
         public void truncate(int length) {
+            StageBatch.requireResumePoint(this, length);
             parts.forEach(part -> part.truncate(length));
         }
 
         @Override
         public CacheShape shape() {
-            CacheShape first = parts.getFirst().shape();
-            int layers = parts.stream().mapToInt(part -> part.shape().layers()).sum();
-            return new CacheShape(layers, first.kvHeads(), first.headSize(), first.type());
+            return stage.shape;
+        }
+
+        @Override
+        public int resumePoint(int position) {
+            int nearest = parts.stream()
+                    .mapToInt(part -> part.resumePoint(position))
+                    .min()
+                    .orElse(0);
+            return nearest == position ? position : resumePoint(nearest);
+        }
+
+        @Override
+        public void snapshot() {
+            parts.forEach(SequenceMemory::snapshot);
+        }
+
+        @Override
+        public int[] snapshots() {
+            return parts.stream()
+                    .flatMapToInt(part -> Arrays.stream(part.snapshots()))
+                    .distinct()
+                    .filter(length -> resumePoint(length) == length)
+                    .sorted()
+                    .toArray();
+        }
+
+        @Override
+        public void dropSnapshot(int length) {
+            parts.forEach(part -> part.dropSnapshot(length));
+        }
+
+        @Override
+        public void copySnapshotTo(int length, MemorySegment to) {
+            eachShare(to, (part, bytes) -> part.copySnapshotTo(length, bytes));
+        }
+
+        @Override
+        public void copySnapshotFrom(MemorySegment from) {
+            eachShare(from, SequenceMemory::copySnapshotFrom);
+        }
+
+        private void eachShare(MemorySegment snapshot, BiConsumer<SequenceMemory, MemorySegment> action) {
+            Bounds.requireRange(
+                    "bytes of a snapshot", snapshot.byteSize(), shape().snapshotBytes(), shape().snapshotBytes());
+            long offset = 0;
+            for (SequenceMemory part : parts) {
+                action.accept(part, snapshot.asSlice(offset, part.shape().snapshotBytes()));
+                offset += part.shape().snapshotBytes();
+            }
         }
 
         @Override
@@ -122,6 +174,8 @@ final class SplitStage implements CompiledStage {
             if (!(batch.slices().get(i).sequence() instanceof Sequence sequence) || sequence.stage() != this) {
                 throw new IllegalArgumentException("slice " + i + " has a sequence that another stage opened");
             }
+            StageBatch.requireResumePoint(
+                    sequence, Math.clamp(batch.slices().get(i).firstPosition(), 0, sequence.length()));
         }
         int tokens = batch.tokenCount();
         for (int i = 0; i < parts.size(); i++) {
@@ -130,7 +184,10 @@ final class SplitStage implements CompiledStage {
             List<StageBatch.Slice> slices = new ArrayList<>();
             for (StageBatch.Slice slice : batch.slices()) {
                 slices.add(new StageBatch.Slice(
-                        ((Sequence) slice.sequence()).parts().get(part), slice.firstPosition(), slice.tokenCount()));
+                        ((Sequence) slice.sequence()).parts().get(part),
+                        slice.firstPosition(),
+                        slice.tokenCount(),
+                        slice.snapshots()));
             }
             parts.get(i)
                     .stage()
@@ -140,7 +197,9 @@ final class SplitStage implements CompiledStage {
                             i == 0 ? batch.input() : between[i - 1],
                             last ? batch.logitRows() : new int[0],
                             last ? batch.picks() : new int[0],
-                            last ? batch.output() : room(i, tokens)));
+                            last ? batch.output() : room(i, tokens),
+                            i == 0 ? batch.pictures() : null,
+                            last ? batch.finalStates() : null));
         }
     }
 

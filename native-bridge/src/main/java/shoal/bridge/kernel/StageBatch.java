@@ -2,6 +2,7 @@ package shoal.bridge.kernel;
 
 import java.lang.foreign.MemorySegment;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
@@ -15,6 +16,8 @@ import shoal.codec.base.Bounds;
  * @param logitRows indices into the batch's tokens, rising; read by a last stage alone
  * @param picks for each of logitRows how many of its highest logits are wanted, as {@link TopLogits}; 0 for the whole row
  * @param output (T, hidden); from a last stage what is wanted of each of logitRows, one after another
+ * @param pictures T rows for {@link StageProgram#pictures}; null stands for zeros
+ * @param finalStates receives T rows of {@link StageProgram#finalStates}; null if they are not wanted
  */
 public record StageBatch(
         List<Slice> slices,
@@ -22,7 +25,19 @@ public record StageBatch(
         @Nullable MemorySegment input,
         int[] logitRows,
         int[] picks,
-        MemorySegment output) {
+        MemorySegment output,
+        @Nullable MemorySegment pictures,
+        @Nullable MemorySegment finalStates) {
+    /** Plain text, without final states. */
+    public StageBatch(
+            List<Slice> slices,
+            int @Nullable [] tokenIds,
+            @Nullable MemorySegment input,
+            int[] logitRows,
+            int[] picks,
+            MemorySegment output) {
+        this(slices, tokenIds, input, logitRows, picks, output, null, null);
+    }
 
     /** All logits of all wanted rows. */
     public StageBatch(
@@ -34,8 +49,23 @@ public record StageBatch(
         this(slices, tokenIds, input, logitRows, new int[logitRows.length], output);
     }
 
-    /** Consecutive positions of one sequence, from firstPosition; what it held from there on is overwritten. */
-    public record Slice(SequenceMemory sequence, int firstPosition, int tokenCount) {}
+    /**
+     * Consecutive positions of one sequence, from firstPosition; what it held from there on is overwritten.
+     *
+     * @param snapshots lengths from firstPosition to the slice's end at which the sequence keeps a snapshot
+     */
+    public record Slice(SequenceMemory sequence, int firstPosition, int tokenCount, List<Integer> snapshots) {
+        public Slice {
+            snapshots = snapshots.isEmpty() ? List.of() : List.copyOf(new TreeSet<>(snapshots));
+            for (int length : snapshots) {
+                Bounds.requireRange("position of a snapshot", length, firstPosition, (long) firstPosition + tokenCount);
+            }
+        }
+
+        public Slice(SequenceMemory sequence, int firstPosition, int tokenCount) {
+            this(sequence, firstPosition, tokenCount, List.of());
+        }
+    }
 
     public int tokenCount() {
         int sum = 0;
@@ -60,6 +90,8 @@ public record StageBatch(
         } else {
             checkSize("input", input, tokens, program.input().width());
         }
+        checkExtra("pictures", pictures, program.pictures());
+        checkExtra("final states", finalStates, program.finalStates());
         int rows = tokens;
         if (program.givesLogits()) {
             rows = logitRows.length;
@@ -100,12 +132,30 @@ public record StageBatch(
                         + ((long) slice.firstPosition() + slice.tokenCount()) + ", its sequence has room for "
                         + sequence.capacity());
             }
+            requireResumePoint(sequence, slice.firstPosition());
             for (int j = 0; j < i; j++) {
                 if (slices.get(j).sequence() == sequence) {
                     throw new IllegalArgumentException("slices " + j + " and " + i + " are of one sequence");
                 }
             }
         }
+    }
+
+    static void requireResumePoint(SequenceMemory sequence, int position) {
+        if (sequence.resumePoint(position) != position) {
+            throw new IllegalArgumentException("the sequence has no snapshot at position " + position
+                    + "; it can go on from " + sequence.resumePoint(position));
+        }
+    }
+
+    private void checkExtra(String name, @Nullable MemorySegment rows, @Nullable Slot slot) {
+        if (rows == null) {
+            return;
+        }
+        if (slot == null) {
+            throw new IllegalArgumentException("this stage has no " + name);
+        }
+        checkSize(name, rows, tokenCount(), slot.width());
     }
 
     private void checkTokens(Op.Embed embed, int tokens) {

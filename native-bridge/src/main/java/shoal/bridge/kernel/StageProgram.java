@@ -2,6 +2,7 @@ package shoal.bridge.kernel;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * All that a stage computes per batch, as data: a provider gets it once and may turn it into one launch graph.
@@ -11,22 +12,40 @@ import java.util.List;
  * @param output what a stage hands on, or a last stage's logits
  * @param body over all tokens of the batch
  * @param head over the rows whose logits are wanted, beginning with {@link Op.SelectRows}; empty but for a last stage
+ * @param layerStarts for each layer the index of its first operation in the body; may be empty if each layer has one {@link Op.Store}
+ * @param pictures a second input of a first stage whose model can see; no operation changes it
+ * @param finalStates a second output of a last stage, for all tokens, which feeds a draft block
  */
-public record StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> body, List<Op> head, CacheShape cache) {
+public record StageProgram(
+        List<Slot> slots,
+        Slot input,
+        Slot output,
+        List<Op> body,
+        List<Op> head,
+        CacheShape cache,
+        List<Integer> layerStarts,
+        @Nullable Slot pictures,
+        @Nullable Slot finalStates) {
     public static final int MAX_SLOTS = 256;
 
     public StageProgram {
         slots = List.copyOf(slots);
         body = List.copyOf(body);
         head = List.copyOf(head);
+        layerStarts = List.copyOf(layerStarts);
         if (!head.isEmpty() && !(head.getFirst() instanceof Op.SelectRows)) {
             throw new IllegalArgumentException("a head begins with SelectRows, this one with " + head.getFirst());
         }
     }
 
+    public StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> body, List<Op> head, CacheShape cache) {
+        this(slots, input, output, body, head, cache, List.of(), null, null);
+    }
+
     /** The same with keys and values kept in that type. @throws IllegalArgumentException if heads do not fit it */
     public StageProgram withCacheType(CacheType type) {
-        return new StageProgram(slots, input, output, body, head, cache.withType(type));
+        return new StageProgram(
+                slots, input, output, body, head, cache.withType(type), layerStarts, pictures, finalStates);
     }
 
     /** Whether batches bring token ids; activations otherwise. */
@@ -57,6 +76,22 @@ public record StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> b
         private final List<Slot> slots = new ArrayList<>();
         private final List<Op> body = new ArrayList<>();
         private final List<Op> head = new ArrayList<>();
+        private final List<Integer> layerStarts = new ArrayList<>();
+        private @Nullable Slot pictures;
+        private @Nullable Slot finalStates;
+
+        /** The next operation of the body is the first of a layer. */
+        public void beginLayer() {
+            layerStarts.add(body.size());
+        }
+
+        public void pictures(Slot slot) {
+            pictures = slot;
+        }
+
+        public void finalStates(Slot slot) {
+            finalStates = slot;
+        }
 
         /** A new buffer. */
         public Slot slot(String name, int width) {
@@ -76,7 +111,7 @@ public record StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> b
         }
 
         public StageProgram build(Slot input, Slot output, CacheShape cache) {
-            return new StageProgram(slots, input, output, body, head, cache);
+            return new StageProgram(slots, input, output, body, head, cache, layerStarts, pictures, finalStates);
         }
     }
 }

@@ -19,6 +19,11 @@ public interface Architecture {
         return ModelConfig.read(header);
     }
 
+    /** What its layers hand on and remember. In most families that is one vector, and keys and values. */
+    default ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        return new ModelLayout.Builder(config).attentionEverywhere().build();
+    }
+
     /**
      * What the layers of a range compute; with the embedding before layer 0 and the head behind the last one.
      *

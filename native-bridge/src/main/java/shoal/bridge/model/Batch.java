@@ -3,23 +3,67 @@ package shoal.bridge.model;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 
-/** Tokens of one or more sequences that a stage runs together, slice after slice. */
-public record Batch(List<Slice> slices, Input input) {
+/**
+ * Tokens of one or more sequences that a stage runs together, slice after slice.
+ *
+ * @param pictures for a first stage, a {@link PictureRow} for each token; null for plain text
+ * @param finalStates where a stage with a draft block, or that block, writes hidden + 1 values for each token: its normed final state,
+ *     then its id; null if they are not wanted
+ */
+public record Batch(
+        List<Slice> slices,
+        Input input,
+        @Nullable MemorySegment pictures,
+        @Nullable MemorySegment finalStates) {
     public Batch {
         slices = List.copyOf(slices);
+    }
+
+    public Batch(List<Slice> slices, Input input) {
+        this(slices, input, null, null);
+    }
+
+    public Batch withPictures(@Nullable MemorySegment rows) {
+        return new Batch(slices, input, rows, finalStates);
+    }
+
+    public Batch withFinalStates(@Nullable MemorySegment rows) {
+        return new Batch(slices, input, pictures, rows);
     }
 
     /**
      * Consecutive positions of one sequence. What it held from firstPosition on is replaced.
      *
      * @param picks of each wanted row's highest logits, at most {@link Stage#mostPicks}; 0 for whole rows
+     * @param snapshots lengths from firstPosition to the slice's end at which the sequence keeps a snapshot, if it needs any
      */
-    public record Slice(SequenceMemory sequence, int firstPosition, int tokenCount, Wanted wanted, int picks) {
+    public record Slice(
+            SequenceMemory sequence,
+            int firstPosition,
+            int tokenCount,
+            Wanted wanted,
+            int picks,
+            List<Integer> snapshots) {
+        public Slice(SequenceMemory sequence, int firstPosition, int tokenCount, Wanted wanted, int picks) {
+            this(sequence, firstPosition, tokenCount, wanted, picks, List.of());
+        }
+
         /** With all logits of what is wanted. */
         public Slice(SequenceMemory sequence, int firstPosition, int tokenCount, Wanted wanted) {
             this(sequence, firstPosition, tokenCount, wanted, 0);
+        }
+
+        public Slice withSnapshots(int... lengths) {
+            return new Slice(
+                    sequence,
+                    firstPosition,
+                    tokenCount,
+                    wanted,
+                    picks,
+                    IntStream.of(lengths).boxed().toList());
         }
 
         /** Rows that a last stage writes. */
@@ -44,7 +88,7 @@ public record Batch(List<Slice> slices, Input input) {
         /** To a first stage. */
         record Tokens(int[] ids) implements Input {}
 
-        /** To a later one: (T, hidden) F32 little-endian, the output of the stage before. Not kept. */
+        /** To a later one: (T, {@link Stage#inputWidth}) F32 little-endian, the output of the stage before. Not kept. */
         record Activations(MemorySegment values) implements Input {}
     }
 

@@ -3,6 +3,7 @@ package shoal.bridge.model;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.MetadataValue;
 
 /** Reads bounded values of the keys {@code <architecture>.…} of one header. */
 public record MetadataKeys(Gguf header, String architecture) {
@@ -31,6 +32,77 @@ public record MetadataKeys(Gguf header, String architecture) {
             throw new MalformedException(name(key) + " is " + value + ", allowed " + min + ".." + max);
         }
         return value;
+    }
+
+    /** A required size of a vector or matrix. */
+    public int size(String key) {
+        return bounded(key, null, 1, ModelConfig.MAX_HIDDEN);
+    }
+
+    /** A required number of heads, groups or the like. */
+    public int count(String key) {
+        return bounded(key, null, 1, ModelConfig.MAX_HEADS);
+    }
+
+    /** A required count that divides a whole. */
+    public int divisor(String key, int whole) {
+        int value = bounded(key, null, 1, whole);
+        if (whole % value != 0) {
+            throw new MalformedException(name(key) + " is " + value + ", allowed are divisors of " + whole);
+        }
+        return value;
+    }
+
+    public boolean flag(String key, boolean absent) {
+        return header.booleanValue(name(key), absent);
+    }
+
+    public boolean isArray(String key) {
+        return header.metadata().get(name(key)) instanceof MetadataValue.Array;
+    }
+
+    /** As {@link #bounded}, for a key that may be an array with an entry for each layer. Booleans count as 0 and 1. */
+    public int ofLayer(String key, int layer, @Nullable Integer absent, int min, int max) {
+        if (!isArray(key)) {
+            return bounded(key, absent, min, max);
+        }
+        int[] values = header.requiredInts(name(key));
+        requireEntry(key, layer, values.length);
+        if (values[layer] < min || values[layer] > max) {
+            throw new MalformedException(
+                    name(key) + "[" + layer + "] is " + values[layer] + ", allowed " + min + ".." + max);
+        }
+        return values[layer];
+    }
+
+    /** As {@link #positiveUnlessZero}, for a key that may be an array with an entry for each layer. */
+    public float positiveOfLayer(String key, int layer, float absent) {
+        if (!isArray(key)) {
+            return positiveUnlessZero(key, absent);
+        }
+        float[] values = header.requiredFloats(name(key));
+        requireEntry(key, layer, values.length);
+        return values[layer] > 0 ? values[layer] : absent;
+    }
+
+    /** As {@link #bounded}; of an array the largest entry. */
+    int largest(String key, @Nullable Integer absent, int min, int max) {
+        if (!isArray(key)) {
+            return bounded(key, absent, min, max);
+        }
+        int[] values = header.requiredInts(name(key));
+        int best = 0;
+        for (int i = 0; i < values.length; i++) {
+            best = values[i] > values[best] ? i : best;
+        }
+        return ofLayer(key, best, null, min, max);
+    }
+
+    private void requireEntry(String key, int index, int entries) {
+        if (index >= entries) {
+            throw new MalformedException(
+                    name(key) + " has " + entries + " entries, needed are " + (index + 1) + " or more");
+        }
     }
 
     /** A number above 0. @param absent null if the key must be there; need not be positive */

@@ -3,12 +3,14 @@ package shoal.bridge.model;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.TensorPlaces;
 
 /**
  * A model's measures, from its metadata alone: a vocabulary file has them too. Checked against each other here, and against the
  * tensors' shapes by {@link Weights}.
  *
- * @param kvHeads heads of keys and values; divides heads
+ * @param layers without draft blocks
+ * @param kvHeads heads of keys and values, the most of any layer; divides heads
  * @param feedForward width of the feed-forward layers, of one expert if there are experts
  * @param contextLength most positions the model was made for
  * @param ropeDimensions values of a head that are turned, the first ones; even
@@ -58,17 +60,17 @@ public record ModelConfig(
     private static ModelConfig read(Gguf header, boolean summedExperts) {
         String architecture = header.architecture();
         MetadataKeys keys = MetadataKeys.of(header);
-        int layers = keys.bounded("block_count", null, 1, LayerRange.MAX_LAYERS);
+        int layers = TensorPlaces.layerCount(header);
         int hidden = keys.bounded("embedding_length", null, 1, MAX_HIDDEN);
-        int heads = keys.bounded("attention.head_count", null, 1, MAX_HEADS);
-        int kvHeads = keys.bounded("attention.head_count_kv", heads, 1, heads);
+        int heads = keys.largest("attention.head_count", null, 1, MAX_HEADS);
+        int kvHeads = keys.largest("attention.head_count_kv", heads, 1, heads);
         if (heads % kvHeads != 0) {
             throw new MalformedException(keys.name("attention.head_count") + " is " + heads + ", no multiple of "
                     + keys.name("attention.head_count_kv") + ", which is " + kvHeads);
         }
         int headSize = keys.bounded("attention.key_length", Math.max(1, hidden / heads), 1, MAX_HIDDEN);
         int valueSize = keys.bounded("attention.value_length", headSize, 1, MAX_HIDDEN);
-        if (valueSize != headSize) {
+        if (valueSize != headSize && !keys.has("attention.kv_lora_rank")) {
             throw new MalformedException("keys of " + headSize + " values with values of " + valueSize
                     + " are not supported; both must be equal");
         }
@@ -101,9 +103,9 @@ public record ModelConfig(
     }
 
     private static int feedForward(MetadataKeys keys, int expertsUsed, boolean summedExperts) {
-        int ofExpert = expertsUsed == 0 ? 0 : keys.bounded("expert_feed_forward_length", 0, 0, MAX_FEED_FORWARD);
+        int ofExpert = expertsUsed == 0 ? 0 : keys.largest("expert_feed_forward_length", 0, 0, MAX_FEED_FORWARD);
         int shares = summedExperts ? Math.max(1, expertsUsed) : 1;
-        return ofExpert > 0 ? ofExpert : keys.bounded("feed_forward_length", null, shares, MAX_FEED_FORWARD) / shares;
+        return ofExpert > 0 ? ofExpert : keys.largest("feed_forward_length", null, shares, MAX_FEED_FORWARD) / shares;
     }
 
     /** Of LayerNorm, if the file has no epsilon of RMSNorm. */

@@ -3,6 +3,8 @@ package shoal.bridge.model;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
+import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
@@ -28,7 +30,23 @@ public final class Stage implements AutoCloseable {
     private final StageMemory memory;
     private final TensorSource source;
     private final @Nullable Pooling pooling;
+    private final ModelLayout layout;
+    private final int inputWidth;
+    private final int rowWidth;
+    private final Extras extras;
     private volatile int layersHere;
+    private @Nullable Stage draftBlock;
+    private boolean draftAsked;
+
+    /**
+     * What a file holds beside its layers.
+     *
+     * @param draftBlock compiles the draft block; it gives null if there is none
+     * @param passedOver one sentence for each thing that is not used
+     */
+    public record Extras(Supplier<@Nullable Stage> draftBlock, List<String> passedOver) {
+        public static final Extras NONE = new Extras(() -> null, List.of());
+    }
 
     /** @param source the weights, to be looked at again if results are no numbers */
     public Stage(
@@ -50,9 +68,33 @@ public final class Stage implements AutoCloseable {
             StageMemory memory,
             TensorSource source,
             @Nullable Pooling pooling) {
+        this(
+                new ModelLayout.Builder(config).attentionEverywhere().build(),
+                range,
+                compiled,
+                contextLength,
+                memory,
+                source,
+                pooling,
+                Extras.NONE);
+    }
+
+    public Stage(
+            ModelLayout layout,
+            LayerRange range,
+            CompiledStage compiled,
+            int contextLength,
+            StageMemory memory,
+            TensorSource source,
+            @Nullable Pooling pooling,
+            Extras extras) {
+        this.layout = layout;
+        this.extras = extras;
+        inputWidth = layout.rowWidth(range.first());
+        rowWidth = layout.rowWidth(range.last() + 1);
         this.pooling = pooling;
         this.source = source;
-        this.config = config;
+        config = layout.config();
         this.range = range;
         this.compiled = compiled;
         this.contextLength = contextLength;
@@ -90,7 +132,7 @@ public final class Stage implements AutoCloseable {
 
     /** Gives logits rather than activations. */
     public boolean isLast() {
-        return range.last() == config.layers() - 1;
+        return range.last() >= config.layers() - 1;
     }
 
     /** Most positions per sequence. */
@@ -102,10 +144,42 @@ public final class Stage implements AutoCloseable {
         return memory;
     }
 
-    /** F32 values per row of output: hidden, or from a last stage the size of the vocabulary or of the pooled vector. */
+    public ModelLayout layout() {
+        return layout;
+    }
+
+    /** F32 values per row of a later stage's input. */
+    public int inputWidth() {
+        return inputWidth;
+    }
+
+    /** F32 values of a {@link PictureRow}; 0 if it takes no pictures. */
+    public int pictureWidth() {
+        return isFirst() ? layout.pictureWidth() : 0;
+    }
+
+    /**
+     * The block with which a last stage's model guesses the token after next, or null. This stage owns it, and compiles it at the first
+     * call. Its input at a position is the final state of the position before (zeros at 0), then the id of the token there. It may run
+     * once all layers are here.
+     */
+    public synchronized @Nullable Stage draftBlock() {
+        if (!draftAsked) {
+            draftAsked = true;
+            draftBlock = extras.draftBlock().get();
+        }
+        return draftBlock;
+    }
+
+    /** What the file holds and this stage does not use, for the user. Among a model's stages only one tells each thing. */
+    public List<String> passedOver() {
+        return extras.passedOver();
+    }
+
+    /** F32 values per row of output: what the next stage takes, or from a last stage the size of the vocabulary or of the pooled vector. */
     public int outputWidth() {
         if (!isLast()) {
-            return config.hidden();
+            return rowWidth;
         }
         return pooling == null ? config.vocabulary() : pooling.width();
     }
@@ -148,7 +222,7 @@ public final class Stage implements AutoCloseable {
     }
 
     /**
-     * Runs a batch. output: {@link #outputBytes} of the caller's, filled with (T, hidden) activations, or by a last stage with the wanted
+     * Runs a batch. output: {@link #outputBytes} of the caller's, filled with rows of activations, or by a last stage with the wanted
      * rows of logits, whole or as {@link TopLogits}; F32 little-endian.
      *
      * @throws IllegalArgumentException past the context length, naming both numbers, and if anything does not fit
@@ -234,18 +308,21 @@ public final class Stage implements AutoCloseable {
         }
         return new StageBatch(
                 batch.slices().stream()
-                        .map(slice -> new StageBatch.Slice(slice.sequence(), slice.firstPosition(), slice.tokenCount()))
+                        .map(slice -> new StageBatch.Slice(
+                                slice.sequence(), slice.firstPosition(), slice.tokenCount(), slice.snapshots()))
                         .toList(),
                 batch.input() instanceof Batch.Input.Tokens(int[] ids) ? ids : null,
                 batch.input() instanceof Batch.Input.Activations(MemorySegment values) ? values : null,
                 batch.wantedRows(),
                 batch.picks(),
-                output);
+                output,
+                batch.pictures(),
+                batch.finalStates());
     }
 
     private boolean isInputFinite(Batch batch) {
         return !(batch.input() instanceof Batch.Input.Activations(MemorySegment values))
-                || isFinite(values, (long) Float.BYTES * config.hidden() * batch.tokenCount());
+                || isFinite(values, (long) Float.BYTES * inputWidth * batch.tokenCount());
     }
 
     /** @param layers how many of the first ones were to be computed: their weights are here */
@@ -256,7 +333,7 @@ public final class Stage implements AutoCloseable {
                     "the input of layers " + range + " is not finite; check the machine that sent it");
         }
         var computed = new LayerRange(range.first(), range.first() + layers - 1);
-        String damage = WeightCheck.findDamage(source, config, computed);
+        String damage = WeightCheck.findDamage(source, computed);
         if (damage != null) {
             return new MalformedException(damage);
         }
@@ -276,7 +353,11 @@ public final class Stage implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
+        draftAsked = true;
+        if (draftBlock != null) {
+            draftBlock.close();
+        }
         compiled.close();
     }
 }

@@ -4,47 +4,40 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.TensorPlaces;
 
 /**
  * What a stage will take, known before anything is loaded.
  *
  * @param weightsBytes mapped, so shared with the page cache
- * @param cacheBytesPerToken for each position of each sequence
+ * @param cacheBytesPerToken for each position of each sequence, the draft block's included
+ * @param snapshotBytes for each sequence, and at most as much again for each of its snapshots
  */
-public record StageMemory(long weightsBytes, long cacheBytesPerToken) {
-    /** Reads the header of a whole model or of the shard that has the range. */
+public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snapshotBytes) {
+    public StageMemory(long weightsBytes, long cacheBytesPerToken) {
+        this(weightsBytes, cacheBytesPerToken, 0);
+    }
+
+    /** For a family whose layers all keep keys and values. */
     public static StageMemory of(Gguf header, ModelConfig config, LayerRange range, CacheType cacheType) {
-        long bytes = 0;
-        for (TensorInfo tensor : header.tensors()) {
-            if (isNeeded(tensor.name(), header, config, range)) {
-                bytes += tensor.sizeBytes();
-            }
-        }
-        CacheShape shape = new CacheShape(range.count(), config.kvHeads(), config.headSize(), cacheType);
-        return new StageMemory(bytes, shape.bytesPerPosition());
+        return of(header, new ModelLayout.Builder(config).attentionEverywhere().build(), range, cacheType);
     }
 
-    /** With so many sequences of so many positions each. */
+    /** Reads the header of a whole model or of the shard that has the range. */
+    public static StageMemory of(Gguf header, ModelLayout layout, LayerRange range, CacheType cacheType) {
+        var places = new TensorPlaces(header);
+        long bytes = header.tensors().stream()
+                .filter(tensor -> places.isNeeded(tensor.name(), range))
+                .mapToLong(TensorInfo::sizeBytes)
+                .sum();
+        boolean drafts = layout.hasDraftBlock() && range.last() == places.layers() - 1;
+        CacheShape shape = layout.cache(drafts ? new LayerRange(range.first(), places.layers()) : range, cacheType);
+        return new StageMemory(bytes, shape.bytesPerPosition(), shape.snapshotBytes());
+    }
+
+    /** With so many sequences of so many positions each, and no snapshots. */
     public long totalBytes(int sequences, int positions) {
-        return weightsBytes + cacheBytesPerToken * sequences * positions;
-    }
-
-    static boolean isNeeded(String name, Gguf header, ModelConfig config, LayerRange range) {
-        boolean first = range.first() == 0;
-        boolean last = range.last() == config.layers() - 1;
-        if (name.startsWith("blk.")) {
-            int dot = name.indexOf('.', 4);
-            try {
-                return dot > 0 && range.contains(Integer.parseInt(name, 4, dot, 10));
-            } catch (NumberFormatException notALayer) {
-                return false;
-            }
-        }
-        if (name.startsWith("token_embd")) {
-            return first || last && SplitPlanner.hasTiedHead(header);
-        }
-        return !name.startsWith("output") || last;
+        return weightsBytes + sequences * (cacheBytesPerToken * positions + snapshotBytes);
     }
 }

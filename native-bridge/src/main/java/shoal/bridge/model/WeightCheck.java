@@ -7,6 +7,7 @@ import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.TensorPlaces;
 
 /** Looks for weights that are no numbers. Slow: asked only once results are no numbers either. */
 final class WeightCheck {
@@ -15,9 +16,11 @@ final class WeightCheck {
     private WeightCheck() {}
 
     /** One line that says which tensor of a range's is damaged and where, or null if none is. */
-    static @Nullable String findDamage(TensorSource source, ModelConfig config, LayerRange range) {
+    static @Nullable String findDamage(TensorSource source, LayerRange range) {
+        var places = new TensorPlaces(source.header());
         for (TensorInfo tensor : source.header().tensors()) {
-            if (StageMemory.isNeeded(tensor.name(), source.header(), config, range)) {
+            if (places.isNeeded(tensor.name(), range)
+                    && new ScalarOperations().types().contains(tensor.type())) {
                 String found = firstBad(tensor, source.tensor(tensor));
                 if (found != null) {
                     return found;

@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
@@ -23,6 +24,7 @@ import shoal.codec.gguf.TensorInfo;
 public final class Weights {
     private static final ValueLayout.OfFloat FLOAT =
             ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
+    private static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     /** Frequencies that old files repeat per layer are not needed. */
     private static final Pattern NEEDLESS = Pattern.compile("blk\\.[0-9]+\\.attn[._]rot_embd.*");
@@ -96,6 +98,63 @@ public final class Weights {
         return part;
     }
 
+    /** As {@link #vector}, for a small tensor of any shape and type. It is (rows, columns) in the file, and transposed on request. */
+    public float[] table(String name, int rows, int columns, boolean transposed) {
+        TensorInfo tensor = matrixTensor(name, anyShape(name, rows, columns));
+        float[] values = new float[Math.multiplyExact(rows, columns)];
+        source.whenHere(tensor, bytes -> {
+            float[] stored = new float[values.length];
+            ScalarOperations.dequantizer(tensor.type()).dequantise(bytes, 0, stored.length, stored, 0);
+            read(name, MemorySegment.ofArray(stored), values);
+            for (int i = 0; transposed && i < values.length; i++) {
+                values[i % columns * rows + i / columns] = stored[i];
+            }
+        });
+        return values;
+    }
+
+    /** A matrix (rows, columns) whose rows a file may have in one dimension or in two. */
+    public PreparedWeights matrixOfHeads(String name, int heads, int rows, int columns) {
+        return header().requiredTensor(name).dimensions().size() > 2
+                ? stackedMatrix(name, heads, rows, columns)
+                : matrix(name, heads * rows, columns);
+    }
+
+    private List<Long> anyShape(String name, long rows, long columns) {
+        TensorInfo tensor = header().requiredTensor(name);
+        return tensor.elementCount() == rows * columns ? tensor.dimensions() : List.of(columns, rows);
+    }
+
+    /** As {@link #vector}, for a table (rows, columns) of whole numbers from 0 to below a bound. */
+    public float[] indices(String name, int rows, int columns, int bound) {
+        TensorInfo tensor = checked(name, List.of((long) columns, (long) rows));
+        if (tensor.type() != GgmlType.I32) {
+            throw new MalformedException("tensor " + name + " has type " + tensor.type() + ", supported is I32");
+        }
+        float[] values = new float[Math.multiplyExact(rows, columns)];
+        source.whenHere(tensor, bytes -> {
+            for (int i = 0; i < values.length; i++) {
+                int index = bytes.getAtIndex(INT, i);
+                if (index < 0 || index >= bound) {
+                    throw new MalformedException("tensor " + name + " has the value " + index + " at " + i
+                            + "; the file is damaged" + GgufReader.DAMAGED);
+                }
+                values[i] = index;
+            }
+        });
+        return values;
+    }
+
+    /** Allows a file to have a tensor on which no result depends. */
+    public void ignore(String name) {
+        taken.add(name);
+    }
+
+    /** Whether a program has asked for a tensor. */
+    public boolean isTaken(String name) {
+        return taken.contains(name);
+    }
+
     /** An F32 vector whose numbers are needed now, null if there is no such tensor. */
     public float @Nullable [] optionalNumbers(String name, int size) {
         if (!has(name)) {
@@ -149,20 +208,24 @@ public final class Weights {
     }
 
     /**
-     * @param layerCount of the whole model
+     * @param layerCount of the whole model, with its draft blocks
      * @throws MalformedException if a layer of the range has a tensor that no one asked for, or a tensor is of a layer past the last: the
      *     result would be wrong
      */
     public void requireAllTaken(LayerRange range, int layerCount) {
         for (TensorInfo tensor : header().tensors()) {
             String name = tensor.name();
-            if (range.contains(SplitPlanner.layerOf(name, layerCount))
+            if ((range.contains(SplitPlanner.layerOf(name, layerCount)) || scalesTakenMatrix(name))
                     && !taken.contains(name)
                     && !NEEDLESS.matcher(name).matches()) {
                 throw new MalformedException("tensor " + name + " has no place in architecture "
                         + header().architecture() + " as it is known here; this variant is not supported");
             }
         }
+    }
+
+    private boolean scalesTakenMatrix(String name) {
+        return name.endsWith(".scale") && taken.contains(name.replaceFirst("scale$", "weight"));
     }
 
     private PreparedWeights prepare(String name, int rows, int columns, List<Long> dimensions) {

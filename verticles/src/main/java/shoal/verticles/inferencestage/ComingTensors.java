@@ -8,13 +8,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.verticles.bus.Local;
 
 /**
@@ -23,8 +22,7 @@ import shoal.verticles.bus.Local;
  * each tensor is waited for when it is asked for.
  */
 final class ComingTensors implements TensorSource {
-    private static final Pattern LAYER = Pattern.compile("blk\\.([0-9]{1,5})\\..*");
-
+    private final TensorPlaces places;
     private final ModelFile file;
     private final LayerRange layers;
     private final Local.Coming coming;
@@ -43,6 +41,7 @@ final class ComingTensors implements TensorSource {
     /** @param inPlace whether weights are read only when their layer is computed */
     ComingTensors(ModelFile file, LayerRange layers, Local.Coming coming, boolean inPlace) {
         this.file = file;
+        places = new TensorPlaces(file.header());
         this.layers = layers;
         this.coming = coming;
         this.inPlace = inPlace;
@@ -60,9 +59,9 @@ final class ComingTensors implements TensorSource {
 
     @Override
     public MemorySegment tensor(TensorInfo tensor) {
-        Matcher name = LAYER.matcher(tensor.name());
-        if (name.matches()) {
-            tell(Integer.parseInt(name.group(1)) - layers.first());
+        int layer = places.layerOf(tensor.name());
+        if (layer >= 0) {
+            tell(layer - layers.first());
         }
         try {
             coming.await(header().fileOffset(tensor), tensor.sizeBytes());
@@ -95,15 +94,15 @@ final class ComingTensors implements TensorSource {
 
     /** What belongs to no layer is needed by the first, if it is asked for before them, or behind the last. */
     private int layerOf(TensorInfo tensor) {
-        Matcher name = LAYER.matcher(tensor.name());
-        if (name.matches()) {
-            return Integer.parseInt(name.group(1)) - layers.first();
+        int layer = places.layerOf(tensor.name());
+        if (layer >= 0) {
+            return layer - layers.first();
         }
         return asked.stream().allMatch(before -> before.layer() == 0 && !isOfLayer(before)) ? 0 : layers.count();
     }
 
-    private static boolean isOfLayer(Asked before) {
-        return LAYER.matcher(before.tensor().name()).matches();
+    private boolean isOfLayer(Asked before) {
+        return places.layerOf(before.tensor().name()) >= 0;
     }
 
     /**

@@ -33,6 +33,7 @@ import shoal.codec.dht.DhtKeys;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerBytes;
 import shoal.codec.gguf.ShardKeys;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
@@ -387,7 +388,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             Gguf header = model.header();
             String root = header.text(ShardKeys.MODEL_ROOT);
             if (root == null) {
-                int last = header.requiredInt(header.architecture() + ".block_count") - 1;
+                int last = TensorPlaces.layerCount(header) - 1;
                 LayerRange layers = command.layers() == null ? new LayerRange(0, last) : command.layers();
                 if (layers.last() > last) {
                     throw new CommandException(

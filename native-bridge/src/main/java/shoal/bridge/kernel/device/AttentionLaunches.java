@@ -4,7 +4,10 @@ import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.CacheOp;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 
 /**
@@ -49,6 +52,22 @@ final class AttentionLaunches implements DeviceResource {
 
     /** @param scale with which the result is rounded to 8 bits besides; null if it is not */
     void launch(Op.Attention attention, BatchDescription batch, @Nullable ActivationScale scale) {
+        launch(new CacheOp.AttendSpans(attention, null, false), batch, scale);
+    }
+
+    void launch(CacheOp.AttendSpans spans, BatchDescription batch, @Nullable ActivationScale scale) {
+        Op.Attention attention = spans.attention();
+        CachePart part = program.cache().part(attention.layer());
+        Slot ahead = batch.tokens() == 1 ? null : spans.ahead();
+        if (ahead != null) {
+            new Launch(device, room, new KernelUnit.Hybrid(), "see_ahead")
+                    .read(ahead)
+                    .batch()
+                    .ints(batch.recordsAt(), batch.lastSeenAt())
+                    .each(batch.tokens());
+        }
+        int lastAt = ahead == null ? 0 : batch.lastSeenAt();
+        int window = (spans.chunked() ? -1 : 1) * attention.scores().window();
         Op.Scores scores = attention.scores();
         int tokens = batch.tokens();
         DeviceSlot out = room.slot(attention.out());
@@ -56,14 +75,15 @@ final class AttentionLaunches implements DeviceResource {
         DeviceBuffer to = scale == null ? out.overwrite(tokens) : out.overwriteRounded(scale, tokens);
         Argument[] seen = {
             memory(room.slot(attention.queries()).values()),
-            memory(room.pool().layer(attention.layer())),
+            memory(room.cache(attention.layer())),
             memory(room.description().buffer()),
-            whole(tokens),
+            whole(batch.tablesAt(part)),
             whole(attention.heads()),
-            whole(program.cache().kvHeads()),
-            whole(program.cache().headSize()),
+            whole(part.heads()),
+            whole(part.size()),
             new Argument.Real(scores.scale()),
-            whole(scores.window()),
+            whole(window),
+            whole(lastAt),
             new Argument.Real(scores.softCap())
         };
         Argument[] result = {
@@ -76,12 +96,8 @@ final class AttentionLaunches implements DeviceResource {
             whole(scale == null ? 0 : 1 + scale.ordinal())
         };
         String kernel = "attention_" + program.cache().type().name().toLowerCase(Locale.ROOT);
-        int partitions = partitions(scores, batch.partitions());
-        long bytes = (long) tokens
-                * attention.heads()
-                * partitions
-                * (program.cache().headSize() + 2)
-                * Float.BYTES;
+        int partitions = partitions(scores, ahead == null ? 0 : tokens, batch.partitions());
+        long bytes = (long) tokens * attention.heads() * partitions * (part.size() + 2) * Float.BYTES;
         if (partitions == 1
                 || tokens * attention.heads() >= ENOUGH_GROUPS
                 || (long) tokens * partitions > MOST_GROUPS
@@ -100,15 +116,16 @@ final class AttentionLaunches implements DeviceResource {
                 arguments(
                         new Argument[] {memory(parts), memory(room.description().buffer())}, result, new Argument[] {
                             whole(attention.heads()),
-                            whole(program.cache().headSize()),
-                            whole(scores.window()),
+                            whole(part.size()),
+                            whole(window),
+                            whole(lastAt),
                             whole(partitions)
                         }));
     }
 
     /** A window of so many positions lies in at most two partitions more than it fills. */
-    private static int partitions(Op.Scores scores, int all) {
-        return scores.window() == 0 ? all : Math.min(all, scores.window() / PARTITION + 2);
+    private static int partitions(Op.Scores scores, int ahead, int all) {
+        return scores.window() == 0 ? all : Math.min(all, (scores.window() + ahead) / PARTITION + 2);
     }
 
     private void teams(String kernel, int groups0, int groups1, Argument[] arguments) {

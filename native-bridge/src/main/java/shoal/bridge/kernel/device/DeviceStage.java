@@ -26,6 +26,9 @@ final class DeviceStage implements CompiledStage {
 
     private boolean closed;
 
+    /** So many rows of the slot for pictures hold zeros, and plain text need not upload them again. */
+    private int blankPictureRows;
+
     /**
      * @param products which kernels multiply
      * @param withGraphs whether small batches are launched from graphs
@@ -49,7 +52,7 @@ final class DeviceStage implements CompiledStage {
 
     @Override
     public SequenceMemory openSequence(int capacity) {
-        return new DeviceSequence(room.pool(), capacity);
+        return new DeviceSequence(room, capacity);
     }
 
     @Override
@@ -100,6 +103,31 @@ final class DeviceStage implements CompiledStage {
         if (tokens == 0) {
             return;
         }
+        try {
+            compute(batch, tokens);
+        } finally {
+            batch.slices().forEach(slice -> ((DeviceSequence) slice.sequence()).endWrite());
+        }
+    }
+
+    private void uploadPictures(Slot slot, @Nullable MemorySegment rows, int tokens) {
+        if (rows != null || tokens > blankPictureRows) {
+            int values = tokens * slot.width();
+            device.write(
+                    room.slot(slot).overwrite(tokens),
+                    0,
+                    rows == null
+                            ? MemorySegment.ofArray(new float[values])
+                            : rows.asSlice(0, (long) values * Float.BYTES));
+            blankPictureRows = rows == null ? tokens : 0;
+        }
+    }
+
+    private void compute(StageBatch batch, int tokens) {
+        Slot pictures = program.pictures();
+        if (pictures != null) {
+            uploadPictures(pictures, batch.pictures(), tokens);
+        }
         BatchDescription description = BatchDescription.upload(batch, program, room, device);
         if (!program.readsTokens()) {
             long bytes = (long) tokens * program.input().width() * Float.BYTES;
@@ -117,6 +145,11 @@ final class DeviceStage implements CompiledStage {
             Slot output = program.output();
             long bytes = (long) description.rows() * output.width() * Float.BYTES;
             device.read(room.slot(output).values(), 0, batch.output().asSlice(0, bytes));
+        }
+        MemorySegment finalStates = batch.finalStates();
+        if (finalStates != null) {
+            DeviceSlot slot = room.slot(present(program.finalStates()));
+            device.read(slot.values(), 0, finalStates.asSlice(0, (long) tokens * slot.width() * Float.BYTES));
         }
         if (room.routes()) {
             checkTrouble();

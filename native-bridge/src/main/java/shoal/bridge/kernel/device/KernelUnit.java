@@ -7,7 +7,7 @@ import shoal.codec.gguf.GgmlType;
 
 /** A source of kernels that is compiled by itself, in OpenCL C or CUDA C++ alike. */
 public sealed interface KernelUnit {
-    /** One word: {@code layers}, or a tensor type in lower case. */
+    /** One word: {@code layers}, {@code hybrid}, or a tensor type in lower case. */
     String name();
 
     /** All of the source, its headers included. */
@@ -28,6 +28,19 @@ public sealed interface KernelUnit {
         @Override
         public String source() {
             return resource("portable.h") + resource("layers.cl") + resource("attention.cl") + resource("choices.cl");
+        }
+    }
+
+    /** What only families with recurrent layers, latent attention or several streams need. Others never wait for its compilation. */
+    record Hybrid() implements KernelUnit {
+        @Override
+        public String name() {
+            return "hybrid";
+        }
+
+        @Override
+        public String source() {
+            return resource("portable.h") + resource("rows.cl") + resource("hybrid.cl");
         }
     }
 

@@ -16,10 +16,8 @@ final class LaunchGraphs implements DeviceResource {
 
     private final Device device;
     private final boolean used;
-    private final Map<Shape, Kept> kept = new LinkedHashMap<>();
+    private final Map<BatchDescription, Kept> kept = new LinkedHashMap<>();
     private long replays;
-
-    private record Shape(int tokens, int rows, int partitions, int picks) {}
 
     /** @param graph null after the first batch; @param allocations of the device, when that was so */
     private record Kept(@Nullable DeviceGraph graph, long allocations) {
@@ -42,14 +40,13 @@ final class LaunchGraphs implements DeviceResource {
             launches.run();
             return;
         }
-        var shape = new Shape(batch.tokens(), batch.rows(), batch.partitions(), batch.picks());
-        Kept known = kept.get(shape);
+        Kept known = kept.get(batch);
         if (known == null || known.allocations() != device.allocations()) {
             launches.run();
-            keep(shape, null);
+            keep(batch, null);
         } else if (known.graph() == null) {
             DeviceGraph graph = note(launches);
-            keep(shape, graph);
+            keep(batch, graph);
             device.launch(graph);
         } else {
             device.launch(known.graph());
@@ -74,7 +71,7 @@ final class LaunchGraphs implements DeviceResource {
         return graph;
     }
 
-    private void keep(Shape shape, @Nullable DeviceGraph graph) {
+    private void keep(BatchDescription shape, @Nullable DeviceGraph graph) {
         Kept before = kept.put(shape, new Kept(graph, device.allocations()));
         if (before != null) {
             before.close();

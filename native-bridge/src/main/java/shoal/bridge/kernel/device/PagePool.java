@@ -4,16 +4,19 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
+import java.util.List;
+import java.util.stream.IntStream;
+import shoal.bridge.kernel.BlockPool;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.StageLostException;
 import shoal.codec.base.Bounds;
 
 /**
- * Keys and values of all sequences of a stage: one buffer per layer, in pages of {@link #PAGE_POSITIONS} positions that sequences
- * take and give back. Grows by doubling and never shrinks; what is kept is copied on the device. Guarded by the device.
+ * The pages, or states, of all sequences of a stage, with one buffer for each part of the cache. It grows and never shrinks; what is
+ * kept is copied on the device. Guarded by the device.
  */
-final class PagePool implements DeviceResource {
+final class PagePool implements BlockPool<Integer>, DeviceResource {
     static final int PAGE_POSITIONS = CacheShape.PAGE_POSITIONS;
 
     private static final int FIRST_PAGES = 8;
@@ -25,16 +28,22 @@ final class PagePool implements DeviceResource {
 
     private final Device device;
     private final CacheShape shape;
+    private final CachePart.Pool pool;
+    private final int[] parts;
     private final DeviceBuffer[] layers;
     private final Deque<Integer> free = new ArrayDeque<>();
     private int[] holders = new int[0];
     private int pages;
     private boolean closed;
 
-    PagePool(Device device, CacheShape shape) {
+    PagePool(Device device, CacheShape shape, CachePart.Pool pool) {
         this.device = device;
         this.shape = shape;
-        layers = new DeviceBuffer[shape.layers()];
+        this.pool = pool;
+        layers = new DeviceBuffer[shape.parts().size()];
+        parts = IntStream.range(0, layers.length)
+                .filter(part -> shape.part(part).pool() == pool)
+                .toArray();
     }
 
     DeviceBuffer layer(int layer) {
@@ -54,18 +63,20 @@ final class PagePool implements DeviceResource {
         if (count <= free.size()) {
             return;
         }
-        long needed = Math.max(Math.max(FIRST_PAGES, 2L * pages), (long) pages - free.size() + count);
+        // A state is as large as hundreds of pages, so few are allocated in advance.
+        long ample = pool == CachePart.Pool.STATES ? pages + pages / 4 : Math.max(FIRST_PAGES, 2L * pages);
+        long needed = Math.max(ample, (long) pages - free.size() + count);
         int grown = (int) Math.min(needed, largestCount());
         if (grown - pages + free.size() < count) {
             throw new IllegalArgumentException("keys and values of " + needed * PAGE_POSITIONS
                     + " positions do not fit " + device.info().id() + ", whose buffers have at most "
                     + device.info().largestBufferBytes() + " bytes; use a shorter context or fewer sequences");
         }
-        for (int layer = 0; layer < layers.length; layer++) {
+        for (int layer : parts) {
             DeviceBuffer before = layers[layer];
-            DeviceBuffer after = device.allocate(grown * shape.layerPageBytes());
+            DeviceBuffer after = device.allocate(grown * bytes(layer));
             if (before != null) {
-                device.copy(before, after, pages * shape.layerPageBytes());
+                device.copy(before, after, pages * bytes(layer));
                 before.close();
             }
             layers[layer] = after;
@@ -79,62 +90,67 @@ final class PagePool implements DeviceResource {
 
     private long largestCount() {
         return Math.min(
-                Integer.MAX_VALUE / PAGE_POSITIONS, device.info().largestBufferBytes() / shape.layerPageBytes());
+                Integer.MAX_VALUE / PAGE_POSITIONS,
+                device.info().largestBufferBytes()
+                        / IntStream.of(parts).mapToLong(this::bytes).max().orElse(1));
     }
 
-    /** A page of nobody else. */
-    int take() {
+    private long bytes(int part) {
+        return shape.part(part).blockBytes(shape.type());
+    }
+
+    @Override
+    public Integer take() {
         reserve(1);
         int page = free.removeFirst();
         holders[page] = 1;
         return page;
     }
 
-    int share(int page) {
+    @Override
+    public Integer share(Integer page) {
         holders[page]++;
         return page;
     }
 
-    boolean isShared(int page) {
+    @Override
+    public boolean isShared(Integer page) {
         return holders[page] > 1;
     }
 
-    /** A page of nobody else with what another has in it. */
-    int copyOf(int page) {
+    @Override
+    public Integer copyOf(Integer page) {
         int copy = take();
-        long bytes = shape.layerPageBytes();
-        for (DeviceBuffer layer : layers) {
-            device.copy(layer, page * bytes, layer, copy * bytes, bytes);
+        for (int part : parts) {
+            device.copy(layers[part], page * bytes(part), layers[part], copy * bytes(part), bytes(part));
         }
         return copy;
     }
 
-    /**
-     * Copies pages, layer after layer: to host memory, or from there if inwards.
-     *
-     * @throws StageLostException if the device is lost
-     */
-    void copy(int[] table, KeyValuePages others, boolean inwards) {
-        copy(table, others, inwards, Math.clamp(COPIED_BYTES / shape.layerPageBytes(), 1, Math.max(1, table.length)));
+    /** @throws StageLostException if the device is lost */
+    @Override
+    public void copy(int part, List<Integer> blocks, MemorySegment host, boolean inwards) {
+        if (!blocks.isEmpty()) {
+            copy(part, blocks, host, inwards, Math.clamp(COPIED_BYTES / bytes(part), 1, blocks.size()));
+        }
     }
 
     /** @param together pages that are gathered on the device, so that few copies cross the bus */
-    void copy(int[] table, KeyValuePages others, boolean inwards, int together) {
-        long pageBytes = shape.layerPageBytes();
+    void copy(int part, List<Integer> blocks, MemorySegment host, boolean inwards, int together) {
+        int[] table = blocks.stream().mapToInt(Integer::intValue).toArray();
+        long pageBytes = bytes(part);
         try (DeviceBuffer row = device.allocate(together * pageBytes);
-                DeviceBuffer numbers = device.allocate((long) Integer.BYTES * Math.max(1, table.length))) {
+                DeviceBuffer numbers = device.allocate((long) Integer.BYTES * table.length)) {
             device.write(numbers, 0, MemorySegment.ofArray(table));
-            for (int layer = 0; layer < layers.length; layer++) {
-                for (int page = 0; page < table.length; page += together) {
-                    int count = Math.min(together, table.length - page);
-                    MemorySegment part = others.layer(layer).asSlice(page * pageBytes, count * pageBytes);
-                    if (inwards) {
-                        device.write(row, 0, part);
-                    }
-                    gather(layers[layer], row, numbers, page, count, inwards);
-                    if (!inwards) {
-                        device.read(row, 0, part);
-                    }
+            for (int page = 0; page < table.length; page += together) {
+                int count = Math.min(together, table.length - page);
+                MemorySegment some = host.asSlice(page * pageBytes, count * pageBytes);
+                if (inwards) {
+                    device.write(row, 0, some);
+                }
+                gather(part, row, numbers, page, count, inwards);
+                if (!inwards) {
+                    device.read(row, 0, some);
                 }
             }
             device.finish();
@@ -146,8 +162,8 @@ final class PagePool implements DeviceResource {
         }
     }
 
-    private void gather(DeviceBuffer layer, DeviceBuffer row, DeviceBuffer numbers, int first, int count, boolean in) {
-        int words = (int) (shape.layerPageBytes() / Integer.BYTES);
+    private void gather(int part, DeviceBuffer row, DeviceBuffer numbers, int first, int count, boolean in) {
+        int words = (int) (bytes(part) / Integer.BYTES);
         int all = count * words;
         device.launch(
                 device.function(new KernelUnit.Layers(), "copy_pages"),
@@ -155,7 +171,7 @@ final class PagePool implements DeviceResource {
                 1,
                 COPYING_ITEMS,
                 1,
-                new Argument.Memory(layer),
+                new Argument.Memory(layers[part]),
                 new Argument.Memory(row),
                 new Argument.Memory(numbers),
                 new Argument.Whole(first),
@@ -164,7 +180,8 @@ final class PagePool implements DeviceResource {
                 new Argument.Whole(all));
     }
 
-    void giveBack(int page) {
+    @Override
+    public void giveBack(Integer page) {
         Bounds.requireRange("page", page, 0, pages - 1);
         if (--holders[page] == 0 && !closed) {
             free.addFirst(page);

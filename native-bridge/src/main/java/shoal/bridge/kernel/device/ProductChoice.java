@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
@@ -52,7 +54,7 @@ final class ProductChoice {
     void check(StageProgram program, StageResources room) {
         ProductKernels own = commonAlone ? ProductKernels.COMMON : device.products();
         for (Op op : StagePlan.allOperations(program)) {
-            if (op instanceof Op.Embed) {
+            if (op instanceof Op.Embed || op instanceof ProductOp.Lookup || op instanceof CacheOp.EmbedNgrams) {
                 continue;
             }
             for (DeviceWeights matrix : StagePlan.matricesOf(op)) {

@@ -6,10 +6,13 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
@@ -37,9 +40,12 @@ final class StageLaunches implements DeviceResource {
 
     private final AttentionLaunches attention;
     private final PickLaunches picks;
+    private final ExpertLaunches experts;
+    private final RowLaunches rowLaunches;
+    private final CacheLaunches cacheLaunches;
 
     /** Runs now. */
-    private BatchDescription batch = new BatchDescription(0, 0, 0, 0, 1, 0);
+    private BatchDescription batch = new BatchDescription(0, 0, 0, 1, 0);
 
     StageLaunches(StageProgram program, Device device, StageResources room, ProductChoice products) {
         this.program = program;
@@ -50,6 +56,9 @@ final class StageLaunches implements DeviceResource {
         head = StageStep.head(program);
         attention = new AttentionLaunches(program, device, room);
         picks = new PickLaunches(device);
+        experts = new ExpertLaunches(device, room, products);
+        rowLaunches = new RowLaunches(device, room);
+        cacheLaunches = new CacheLaunches(program.cache(), device, room, rowLaunches, attention);
     }
 
     /** Launches the program for a batch that was described. */
@@ -114,7 +123,7 @@ final class StageLaunches implements DeviceResource {
                         memory(gates.levels()),
                         memory(gates.scales()),
                         memory(gates.sums()),
-                        whole(number(gating)),
+                        whole(gating.ordinal()),
                         whole(scale.ordinal()));
             }
         }
@@ -124,17 +133,10 @@ final class StageLaunches implements DeviceResource {
         return new Op.Linear(product.weights(), product.bias());
     }
 
-    private static int number(Op.Gating gating) {
-        return switch (gating) {
-            case SILU -> 0;
-            case GELU -> 1;
-            case CLAMPED_SILU -> 2;
-        };
-    }
-
     private void execute(Op op, int rows) {
         switch (op) {
-            case Op.Embed(PreparedWeights table, Slot out) -> embed((DeviceWeights) table, room.slot(out), rows);
+            case Op.Embed(PreparedWeights table, Slot out) ->
+                rowLaunches.embed(table, room.description().buffer(), batch.idsAt(), out, rows);
             case Op.RmsNorm(Slot in, float[] weight, float epsilon, Slot out) -> {
                 DeviceBuffer to = room.slot(out).overwrite(rows);
                 rmsNorm(room.slot(in).values(), rows, weight, epsilon, to);
@@ -163,11 +165,11 @@ final class StageLaunches implements DeviceResource {
                         rows * keys.width() / (program.cache().type() == CacheType.Q8_0 ? PART : 1),
                         memory(room.slot(keys).values()),
                         memory(room.slot(values).values()),
-                        memory(room.pool().layer(layer)),
+                        memory(room.cache(layer)),
                         memory(room.description().buffer()),
-                        whole(batch.tokens()),
-                        whole(program.cache().kvHeads()),
-                        whole(program.cache().headSize()));
+                        whole(batch.tablesAt(program.cache().part(layer))),
+                        whole(program.cache().part(layer).heads()),
+                        whole(program.cache().part(layer).size()));
             case Op.Attention seen -> attention.launch(seen, batch, null);
             case Op.Gate(Slot gate, Slot up, Op.Gating gating) ->
                 gate(room.slot(gate), room.slot(up), gating, rows * gate.width());
@@ -201,22 +203,17 @@ final class StageLaunches implements DeviceResource {
                         memory(room.slot(out).overwrite(rows)),
                         whole(batch.rowsAt()),
                         whole(out.width()));
-            case Op.Experts experts -> experts(experts, rows);
+            case Op.Experts mixture -> {
+                DeviceSlot logits = room.scratch("router", mixture.experts());
+                multiply(mixture.router(), room.slot(mixture.in()), logits, rows, false);
+                experts.launch(mixture, logits, rows);
+            }
+            case ProductOp.Mixture mixture -> experts.launch(mixture, rows);
+            case ProductOp.PerHead product -> experts.launch(product, rows);
+            case ProductOp.Lookup lookup -> rowLaunches.lookUp(lookup, rows);
+            case RowOp rowOp -> rowLaunches.launch(rowOp, rows, batch);
+            case CacheOp cacheOp -> cacheLaunches.launch(cacheOp, batch);
         }
-    }
-
-    private void embed(DeviceWeights table, DeviceSlot out, int rows) {
-        device.launch(
-                device.function(new KernelUnit.Products(table.type()), "embed"),
-                rows,
-                1,
-                WIDE_LANES,
-                1,
-                memory(room.matrix(table)),
-                memory(room.description().buffer()),
-                memory(out.overwrite(rows)),
-                whole(batch.idsAt()),
-                whole(table.columns()));
     }
 
     private void rmsNorm(DeviceBuffer in, int rows, float[] weight, float epsilon, DeviceBuffer out) {
@@ -312,91 +309,7 @@ final class StageLaunches implements DeviceResource {
     }
 
     private void gate(DeviceSlot gate, DeviceSlot up, Op.Gating gating, int count) {
-        each("gate", count, memory(gate.change()), memory(up.values()), whole(number(gating)));
-    }
-
-    private void experts(Op.Experts op, int rows) {
-        StageResources.ExpertSlots own = room.experts(op);
-        DeviceSlot in = room.slot(op.in());
-        int assignments = rows * op.used();
-        int tile = rows == 1 ? 1 : ProductKernels.TILE;
-        int tiles = Math.min(assignments, assignments / tile + op.experts());
-        multiply(op.router(), in, own.logits, rows, false);
-        groups(
-                "route",
-                rows,
-                memory(own.logits.change()),
-                memory(own.chosen.reserve((long) assignments * Integer.BYTES)),
-                memory(own.shares.reserve((long) assignments * Float.BYTES)),
-                memory(room.trouble()),
-                whole(op.experts()),
-                whole(op.used()),
-                whole(op.normalise() ? 1 : 0));
-        groups(
-                "group_by_expert",
-                1,
-                memory(own.chosen.buffer()),
-                memory(own.order.reserve((long) assignments * Integer.BYTES)),
-                memory(own.tiles.reserve(3L * tiles * Integer.BYTES)),
-                whole(assignments),
-                whole(op.experts()),
-                whole(tile),
-                whole(tiles));
-        multiplyExperts(op, own, op.gate(), in, op.used(), own.gate, rows, tiles);
-        multiplyExperts(op, own, op.up(), in, op.used(), own.up, rows, tiles);
-        gate(own.gate, own.up, op.gating(), assignments * own.gate.width());
-        multiplyExperts(op, own, op.down(), own.gate, 1, own.parts, rows, tiles);
-        each(
-                "combine",
-                rows * op.out().width(),
-                memory(own.parts.values()),
-                memory(own.shares.buffer()),
-                memory(room.slot(op.out()).overwrite(rows)),
-                whole(op.out().width()),
-                whole(op.used()));
-    }
-
-    /** @param share assignments that read one row of in */
-    private void multiplyExperts(
-            Op.Experts op,
-            StageResources.ExpertSlots own,
-            Op.Linear linear,
-            DeviceSlot in,
-            int share,
-            DeviceSlot out,
-            int rows,
-            int tiles) {
-        DeviceWeights weights = (DeviceWeights) linear.weights();
-        int assignments = rows * op.used();
-        int width = weights.rows() / op.experts();
-        DeviceBuffer to = out.overwrite(assignments);
-        products.quantiseFor(weights, in, assignments / share);
-        ProductKernels.Launch launch =
-                products.of(weights.type()).experts(weights.type(), width, weights.columns(), rows == 1, tiles);
-        device.launch(
-                device.function(new KernelUnit.Products(weights.type()), launch.kernel()),
-                launch.groups0(),
-                launch.groups1(),
-                launch.items0(),
-                launch.items1(),
-                memory(room.matrix(weights)),
-                memory(in.values()),
-                memory(weights.quantised() ? in.levels() : room.nothing()),
-                memory(weights.quantised() ? in.scales() : room.nothing()),
-                memory(weights.quantised() ? in.sums() : room.nothing()),
-                vector(linear.bias()),
-                memory(to),
-                memory(own.order.buffer()),
-                memory(own.tiles.buffer()),
-                whole(width),
-                whole(weights.columns()),
-                whole(share),
-                whole(linear.bias() == null ? 0 : 1));
-    }
-
-    /** One group per row. */
-    private void groups(String name, int rows, Argument... arguments) {
-        device.launch(device.function(LAYERS, name), rows, 1, WIDE_LANES, 1, arguments);
+        each("gate", count, memory(gate.change()), memory(up.values()), whole(gating.ordinal()));
     }
 
     /** One group of teams per row. */

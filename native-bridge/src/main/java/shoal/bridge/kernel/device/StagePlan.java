@@ -6,8 +6,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageProgram;
 
 /** What a program takes of a device, counted before anything is uploaded. */
@@ -21,6 +24,7 @@ final class StagePlan {
     private static final int ROOMY_POSITIONS = 4_096;
 
     private static final int ROOMY_TOKENS = 512;
+    private static final int ROOMY_SNAPSHOTS = 8;
 
     private final StageProgram program;
     private final Device device;
@@ -40,15 +44,29 @@ final class StagePlan {
 
     /** @throws IllegalArgumentException with the remedy, if kernels have no room for a head or a layer's experts */
     void checkBounds() {
-        for (Op op : allOperations(program)) {
+        for (Op any : allOperations(program)) {
+            Op op = any instanceof CacheOp.AttendSpans spans ? spans.attention() : any;
             if (op instanceof Op.Attention attention && attention.out().width() / attention.heads() > MAX_HEAD) {
                 throw new IllegalArgumentException(
                         "heads have " + attention.out().width() / attention.heads()
                                 + " values, device kernels take at most " + MAX_HEAD + "; use --device cpu");
             }
-            if (op instanceof Op.Experts experts && experts.experts() > MAX_EXPERTS) {
-                throw new IllegalArgumentException("a layer has " + experts.experts()
-                        + " experts, device kernels take at most " + MAX_EXPERTS + "; use --device cpu");
+            for (DeviceWeights matrix : matricesOf(op)) {
+                long bytes = matrix.bytes().byteSize();
+                if (bytes > device.info().largestBufferBytes()) {
+                    throw new IllegalArgumentException("a matrix of " + mib(bytes) + " is more than "
+                            + device.info().id() + " (" + device.info().name() + ") takes in one piece, "
+                            + mib(device.info().largestBufferBytes()) + "; use --device cpu");
+                }
+            }
+            int experts = switch (op) {
+                case Op.Experts each -> each.experts();
+                case ProductOp.Mixture each -> each.experts();
+                default -> 0;
+            };
+            if (experts > MAX_EXPERTS) {
+                throw new IllegalArgumentException("a layer has " + experts + " experts, device kernels take at most "
+                        + MAX_EXPERTS + "; use --device cpu");
             }
         }
     }
@@ -62,7 +80,9 @@ final class StagePlan {
     /** @throws IllegalArgumentException with the numbers, if the weights do not fit what is free */
     void checkMemory() {
         long freeBytes = device.freeBytes();
-        List<Long> needed = neededBytes(program.cache().pageBytes() + program.valuesPerToken() * Float.BYTES, 0);
+        List<Long> needed = neededBytes(
+                program.cache().pageBytes() + program.cache().snapshotBytes() + program.valuesPerToken() * Float.BYTES,
+                0);
         int layers = needed.size() - 1;
         if (needed.getLast() > freeBytes) {
             throw new IllegalArgumentException("this stage takes " + mib(needed.getLast()) + " of device memory, "
@@ -76,7 +96,9 @@ final class StagePlan {
     /** How many of the first layers fit, with room for a context and a prompt; all of them only if what follows fits too. */
     int layersThatFit() {
         int layers = Math.max(1, program.cache().layers());
-        long perLayer = program.cache().bytesPerPosition() * ROOMY_POSITIONS / layers;
+        long perLayer = (program.cache().bytesPerPosition() * ROOMY_POSITIONS
+                        + program.cache().snapshotBytes() * ROOMY_SNAPSHOTS)
+                / layers;
         List<Long> needed = neededBytes(ROOMY_TOKENS * program.valuesPerToken() * Float.BYTES, perLayer);
         return needed.getLast() <= device.freeBytes()
                 ? needed.size() - 1
@@ -98,18 +120,19 @@ final class StagePlan {
         long needed = beside;
         List<Long> before = new ArrayList<>();
         Map<Place, Boolean> seen = new HashMap<>();
+        Set<Integer> starts = Set.copyOf(program.layerStarts());
+        int index = 0;
         for (Op op : allOperations(program)) {
-            if (op instanceof Op.Store) {
+            if (starts.isEmpty() ? op instanceof Op.Store : starts.contains(index++)) {
                 before.add(needed);
                 needed += perLayer;
             }
             for (DeviceWeights matrix : matricesOf(op)) {
                 long bytes = matrix.bytes().byteSize();
-                if (bytes > device.info().largestBufferBytes()) {
-                    throw new IllegalArgumentException("a matrix of " + mib(bytes) + " is more than "
-                            + device.info().id() + " (" + device.info().name() + ") takes in one piece, "
-                            + mib(device.info().largestBufferBytes()) + "; use --device cpu");
-                }
+                // A matrix that the device cannot take in one piece counts as more than it has.
+                needed += bytes > device.info().largestBufferBytes()
+                        ? device.info().memoryBytes()
+                        : 0;
                 if (seen.put(Place.of(matrix), true) == null) {
                     needed += bytes;
                 }
@@ -126,6 +149,8 @@ final class StagePlan {
     /** The matrices that an operation reads. */
     static List<DeviceWeights> matricesOf(Op op) {
         return switch (op) {
+            case Op.Described described ->
+                described.matrices().stream().map(DeviceWeights.class::cast).toList();
             case Op.Embed embed -> List.of((DeviceWeights) embed.table());
             case Op.MatMul product -> List.of((DeviceWeights) product.weights());
             case Op.Experts experts ->

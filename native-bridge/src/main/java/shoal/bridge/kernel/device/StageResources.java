@@ -2,27 +2,33 @@ package shoal.bridge.kernel.device;
 
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheOp;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 
 /** All that a stage holds on its device: weights, vectors, angles, pages, and room for activations. Frees it when closed. */
 final class StageResources implements DeviceResource {
     private final Device device;
-    private final PagePool pool;
+    private final List<PagePool> pools;
     private final DeviceSlot[] slots;
     private final Map<StagePlan.Place, DeviceBuffer> matrices = new HashMap<>();
     private final Map<float[], DeviceBuffer> vectors = new IdentityHashMap<>();
     private final Map<RopeTable, AngleTable> angles = new IdentityHashMap<>();
-    private final Map<Op.Experts, ExpertSlots> expertSlots = new IdentityHashMap<>();
+    private final Map<CacheOp.EmbedNgrams, DeviceBuffer> hashes = new IdentityHashMap<>();
+    private final Map<Purpose, DeviceSlot> scratch = new HashMap<>();
     private final List<DeviceResource> owned = new ArrayList<>();
 
     /** What kernels read where there is nothing to read. */
@@ -32,11 +38,16 @@ final class StageResources implements DeviceResource {
     private final DeviceBuffer trouble;
 
     private final GrowingBuffer description;
+    private boolean routes;
+
+    private record Purpose(String name, int width) {}
 
     /** Uploads a program's weights; nothing is held if that fails. */
     StageResources(StageProgram program, Device device) {
         this.device = device;
-        pool = owned(new PagePool(device, program.cache()));
+        pools = Arrays.stream(CachePart.Pool.values())
+                .map(pool -> owned(new PagePool(device, program.cache(), pool)))
+                .toList();
         slots = program.slots().stream()
                 .map(slot -> owned(new DeviceSlot(device, slot.width())))
                 .toArray(DeviceSlot[]::new);
@@ -85,9 +96,20 @@ final class StageResources implements DeviceResource {
                     uploadVector(experts.gate().bias());
                     uploadVector(experts.up().bias());
                     uploadVector(experts.down().bias());
-                    ExpertSlots room = new ExpertSlots(device, experts);
-                    expertSlots.put(experts, room);
-                    owned.addAll(room.all());
+                    routes = true;
+                }
+                case RowOp.Rotate rope ->
+                    angles.computeIfAbsent(rope.table(), table -> owned(new AngleTable(device, table)));
+                case CacheOp.EmbedNgrams ngrams -> {
+                    var words = MemorySegment.ofArray(Stream.of(ngrams.multipliers(), ngrams.sizes(), ngrams.offsets())
+                            .flatMapToLong(Arrays::stream)
+                            .toArray());
+                    hashes.put(ngrams, owned(device.allocate(words.byteSize())));
+                    device.write(hash(ngrams), 0, words);
+                }
+                case Op.Described described -> {
+                    described.vectors().forEach(this::uploadVector);
+                    routes |= described instanceof RowOp.Route;
                 }
                 case Op.Embed _,
                         Op.Store _,
@@ -113,7 +135,16 @@ final class StageResources implements DeviceResource {
     }
 
     PagePool pool() {
-        return pool;
+        return pool(CachePart.Pool.PAGES);
+    }
+
+    PagePool pool(CachePart.Pool pool) {
+        return pools.get(pool.ordinal());
+    }
+
+    /** The blocks of one part of the cache. */
+    DeviceBuffer cache(int part) {
+        return pool(pool().shape().part(part).pool()).layer(part);
     }
 
     DeviceSlot slot(Slot slot) {
@@ -142,12 +173,18 @@ final class StageResources implements DeviceResource {
         angles.values().forEach(table -> table.reserve(count));
     }
 
-    ExpertSlots experts(Op.Experts op) {
-        return present(expertSlots.get(op));
+    /** Rows of 32-bit words that live within one operation. All layers share them. */
+    DeviceSlot scratch(String name, int width) {
+        return scratch.computeIfAbsent(new Purpose(name, width), _ -> owned(new DeviceSlot(device, width)));
+    }
+
+    /** Its multipliers, sizes and offsets, one after another. */
+    DeviceBuffer hash(CacheOp.EmbedNgrams op) {
+        return present(hashes.get(op));
     }
 
     boolean routes() {
-        return !expertSlots.isEmpty();
+        return routes;
     }
 
     DeviceBuffer trouble() {
@@ -172,33 +209,5 @@ final class StageResources implements DeviceResource {
             resource.close();
         }
         owned.clear();
-    }
-
-    /** What an experts operation needs beside the program's slots. */
-    static final class ExpertSlots {
-        final DeviceSlot logits;
-        final DeviceSlot gate;
-        final DeviceSlot up;
-        final DeviceSlot parts;
-        final GrowingBuffer chosen;
-        final GrowingBuffer shares;
-        final GrowingBuffer order;
-        final GrowingBuffer tiles;
-
-        ExpertSlots(Device device, Op.Experts op) {
-            int width = op.gate().weights().rows() / op.experts();
-            logits = new DeviceSlot(device, op.experts());
-            gate = new DeviceSlot(device, width);
-            up = new DeviceSlot(device, width);
-            parts = new DeviceSlot(device, op.out().width());
-            chosen = new GrowingBuffer(device);
-            shares = new GrowingBuffer(device);
-            order = new GrowingBuffer(device);
-            tiles = new GrowingBuffer(device);
-        }
-
-        List<DeviceResource> all() {
-            return List.of(logits, gate, up, parts, chosen, shares, order, tiles);
-        }
     }
 }

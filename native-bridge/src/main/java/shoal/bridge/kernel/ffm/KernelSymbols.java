@@ -180,7 +180,7 @@ final class KernelSymbols {
                     pages,
                     sequence.keysOffset(block.layer(), block.kvHead()),
                     sequence.valuesOffset(block.layer(), block.kvHead()),
-                    shape.headSize(),
+                    sequence.headSize(block.layer()),
                     block.firstPosition(),
                     block.rows(),
                     block.heads(),

@@ -187,7 +187,7 @@ public final class NativeOperations implements HostOperations {
     @Override
     public void attend(AttentionBlock block) {
         HostSequence sequence = block.sequence();
-        int size = sequence.shape().headSize();
+        int size = sequence.headSize(block.layer());
         if (size % SumOrder.LANES != 0) {
             others.attend(block);
             return;
@@ -205,7 +205,7 @@ public final class NativeOperations implements HostOperations {
         symbols.attend(
                 level,
                 block,
-                own.addresses(sequence, first, pages),
+                own.addresses(sequence, block.layer(), first, pages),
                 slice(block.queries(), block.start()),
                 slice(block.out(), block.start()),
                 sinks == null ? MemorySegment.NULL : slice(sinks, block.firstHead()),
@@ -244,13 +244,13 @@ public final class NativeOperations implements HostOperations {
         }
 
         /** Where so many pages of a sequence lie, from page first on. */
-        MemorySegment addresses(HostSequence sequence, int first, int count) {
+        MemorySegment addresses(HostSequence sequence, int part, int first, int count) {
             if (addresses.length < count) {
                 addresses = new long[2 * count];
             }
             for (int i = 0; i < count; i++) {
-                addresses[i] =
-                        sequence.page((first + i) * HostSequence.PAGE_POSITIONS).address();
+                addresses[i] = sequence.page(part, (first + i) * HostSequence.PAGE_POSITIONS)
+                        .address();
             }
             return MemorySegment.ofArray(addresses);
         }

@@ -48,7 +48,7 @@ public record AttentionBlock(
 
     /** Where query i begins. */
     public int offset(int i) {
-        return start + i / heads * stride + i % heads * sequence.shape().headSize();
+        return start + i / heads * stride + i % heads * sequence.headSize(layer);
     }
 
     /** The first position that query i sees. */

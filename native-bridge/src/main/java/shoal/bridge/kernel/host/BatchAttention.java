@@ -2,6 +2,7 @@ package shoal.bridge.kernel.host;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
 
@@ -23,23 +24,43 @@ final class BatchAttention {
         this.pool = pool;
     }
 
-    /** Token t of the first rows lies at positions[t] of sequences[t]. queries, out: (rows, heads * head size). */
-    void attend(Op.Attention op, HostSequence[] sequences, int[] positions, int rows, float[] queries, float[] out) {
+    /** queries, out: (rows, heads * head size). {@link CacheOp.AttendSpans} explains ahead and chunked. */
+    void attend(
+            Op.Attention op, BatchRows batch, float @Nullable [] ahead, boolean chunked, float[] queries, float[] out) {
+        int rows = batch.count();
+        int kvHeads = cache.part(op.layer()).heads();
         int heads = op.heads();
-        int size = cache.headSize();
-        int group = heads / cache.kvHeads();
+        int size = cache.part(op.layer()).size();
+        int group = heads / kvHeads;
         int together = Math.max(1, QUERIES_TOGETHER / group);
         long seen = 0;
         for (int t = 0; t < rows; t++) {
-            seen += positions[t] + 1 - op.scores().first(positions[t]);
+            seen += batch.position(t) + 1 - op.scores().first(batch.position(t));
         }
         boolean shared = pool.pieces(COST * 2 * seen * heads * size) > 1;
         // One token has only a block per KV head. Those that do not go round all threads are cut by query heads.
-        int odd = shared && rows == 1 ? cache.kvHeads() % pool.threads() : 0;
+        int odd = shared && rows == 1 ? kvHeads % pool.threads() : 0;
         List<AttentionBlock> blocks = new ArrayList<>();
         for (int t = 0; t < rows; ) {
             int count = 1;
-            while (count < together && t + count < rows && sequences[t + count] == sequences[t]) {
+            Op.Scores rule = op.scores();
+            int position = batch.position(t);
+            int last = ahead == null
+                    ? position
+                    : position + Math.clamp((int) ahead[t], 0, batch.owner(t).end() - 1 - position);
+            int first = chunked ? position - position % rule.window() : rule.first(position);
+            boolean usual = last == position && first == rule.first(position);
+            if (!usual) {
+                // The token stands in for the last one that it sees, with a window of its own.
+                rule = new Op.Scores(rule.scale(), last - first + 1, rule.softCap(), rule.sinks());
+            }
+            while (usual
+                    && count < together
+                    && t + count < rows
+                    && batch.sequence(t + count) == batch.sequence(t)
+                    && batch.position(t + count) == position + count
+                    && (ahead == null || ahead[t + count] == 0)
+                    && (!chunked || position + count < rule.window())) {
                 count++;
             }
             for (int head = 0; head < heads; ) {
@@ -47,17 +68,17 @@ final class BatchAttention {
                 int most = kvHead < odd ? Math.ceilDiv(group, pool.threads() / odd) : group;
                 int taken = Math.min(most, (kvHead + 1) * group - head);
                 blocks.add(new AttentionBlock(
-                        sequences[t],
+                        batch.sequence(t),
                         op.layer(),
                         kvHead,
-                        positions[t],
+                        last,
                         count,
                         head,
                         taken,
                         queries,
                         (t * heads + head) * size,
                         heads * size,
-                        op.scores(),
+                        rule,
                         out));
                 head += taken;
             }

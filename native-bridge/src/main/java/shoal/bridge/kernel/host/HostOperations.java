@@ -2,6 +2,7 @@ package shoal.bridge.kernel.host;
 
 import java.util.Set;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RowOp;
 import shoal.codec.gguf.GgmlType;
 
 /** The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all are stateless. */
@@ -55,4 +56,24 @@ public interface HostOperations {
 
     /** gate[i] = gating of gate[i] and up[i], for i of from..to-1. */
     void gate(float[] gate, float[] up, Op.Gating gating, int from, int to);
+
+    /** Computes {@link RowOp.Apply} for values from..to-1. */
+    default void apply(RowOp.Function function, float a, float b, float[] values, int from, int to) {
+        PlainLoops.apply(function, a, b, values, from, to);
+    }
+
+    /** Sums over a key are made in rising order, by fused multiply-add. */
+    default void recur(RecurrenceBlock block) {
+        PlainLoops.recur(block);
+    }
+
+    /** scores[h * rows.count() + r] = query h times size values of row r from a column on. The queries follow each other from at on. */
+    default void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
+        PlainLoops.scoreRows(rows, column, size, queries, at, heads, scores);
+    }
+
+    /** out[at + h * size + c] = the sum, in the order of the rows, of shares[h * rows.count() + r] times value column + c of row r. */
+    default void sumRows(CachedRows rows, int column, int size, float[] shares, int heads, float[] out, int at) {
+        PlainLoops.sumRows(rows, column, size, shares, heads, out, at);
+    }
 }

@@ -6,24 +6,33 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import shoal.bridge.kernel.BlockPool;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 
 /**
- * The pages of all sequences of a stage, outside the heap. Sequences may share a page, which then nobody writes. Memory is taken and
- * given back in slabs of some pages; one empty slab is kept. Any thread.
+ * The pages, or states, of all sequences of a stage, outside the heap. Sequences may share a page, which then nobody writes. Memory is taken and
+ * given back in slabs of some pages; a few empty slabs are kept. Any thread.
  */
-final class HostPages {
+final class HostPages implements BlockPool<HostPages.Page> {
     private static final long SLAB_BYTES = 1 << 20;
     private static final int MAX_SLAB_PAGES = 64;
 
+    /** Each step of speculative decoding takes and frees a state for each guess, and fresh memory would cost page faults each time. */
+    private static final int SPARE_STATES = 8;
+
+    private final CacheShape shape;
+    private final int spareSlabs;
     private final long pageBytes;
     private final int slabPages;
     private final List<Slab> slabs = new ArrayList<>();
     private int used;
     private boolean closed;
 
-    HostPages(CacheShape shape) {
-        pageBytes = shape.pageBytes();
+    HostPages(CacheShape shape, CachePart.Pool pool) {
+        this.shape = shape;
+        spareSlabs = pool == CachePart.Pool.STATES ? SPARE_STATES : 1;
+        pageBytes = shape.blockBytes(pool);
         slabPages = Math.clamp(SLAB_BYTES / Math.max(1, pageBytes), 1, MAX_SLAB_PAGES);
     }
 
@@ -55,8 +64,8 @@ final class HostPages {
         }
     }
 
-    /** A page that nobody else holds; what is in it is left over from others. */
-    synchronized Page take() {
+    @Override
+    public synchronized Page take() {
         Slab from = null;
         for (Slab slab : slabs) {
             if (!slab.free.isEmpty() && (from == null || slab.free.size() < from.free.size())) {
@@ -73,25 +82,46 @@ final class HostPages {
         return page;
     }
 
-    synchronized Page share(Page page) {
+    @Override
+    public synchronized Page share(Page page) {
         page.holders++;
         return page;
     }
 
-    synchronized boolean isShared(Page page) {
+    @Override
+    public synchronized boolean isShared(Page page) {
         return page.holders > 1;
     }
 
-    synchronized void giveBack(Page page) {
+    @Override
+    public synchronized void giveBack(Page page) {
         if (--page.holders > 0) {
             return;
         }
         used--;
         Slab slab = page.slab;
         slab.free.addFirst(page);
-        if (isEmpty(slab) && (closed || slabs.stream().anyMatch(other -> other != slab && isEmpty(other)))) {
+        if (isEmpty(slab) && (closed || slabs.stream().filter(this::isEmpty).count() > spareSlabs)) {
             slabs.remove(slab);
             slab.arena.close();
+        }
+    }
+
+    @Override
+    public Page copyOf(Page page) {
+        Page copy = take();
+        copy.memory.copyFrom(page.memory);
+        return copy;
+    }
+
+    @Override
+    public void copy(int part, List<Page> pages, MemorySegment host, boolean inwards) {
+        long offset = shape.offset(part);
+        long bytes = shape.part(part).blockBytes(shape.type());
+        for (int i = 0; i < pages.size(); i++) {
+            MemorySegment mine = pages.get(i).memory.asSlice(offset, bytes);
+            MemorySegment other = host.asSlice(i * bytes, bytes);
+            MemorySegment.copy(inwards ? other : mine, 0, inwards ? mine : other, 0, bytes);
         }
     }
 

@@ -3,14 +3,12 @@ package shoal.bridge.kernel.host;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
-import java.util.List;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.KeyValuePages;
+import shoal.bridge.kernel.PagedSequence;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 
 /**
@@ -25,7 +23,7 @@ import shoal.codec.base.MalformedException;
  *       scale and 32 bytes of levels.
  * </ul>
  */
-public final class HostSequence implements SequenceMemory {
+public final class HostSequence extends PagedSequence<HostPages.Page> implements SequenceMemory {
     public static final int PAGE_POSITIONS = CacheShape.PAGE_POSITIONS;
 
     private static final int BLOCK = CacheType.BLOCK;
@@ -42,139 +40,60 @@ public final class HostSequence implements SequenceMemory {
     private static final int VALUE_BLOCK_BYTES = Short.BYTES + BLOCK;
 
     private final CacheShape shape;
-    private final int capacity;
-    private final HostPages pool;
-    private final List<HostPages.Page> pages = new ArrayList<>();
-    private int length;
-    private boolean closed;
+    private final HostCache cache;
 
-    HostSequence(CacheShape shape, int capacity, HostPages pool) {
-        Bounds.requireRange("sequence capacity", capacity, 1, Integer.MAX_VALUE - PAGE_POSITIONS);
-        this.shape = shape;
-        this.capacity = capacity;
-        this.pool = pool;
-    }
-
-    @Override
-    public CacheShape shape() {
-        return shape;
-    }
-
-    @Override
-    public void copyTo(KeyValuePages to) {
-        to.requireHeldBy(shape, length);
-        copy(to, false);
-        to.clearBehind();
-    }
-
-    @Override
-    public void copyFrom(KeyValuePages from) {
-        from.requireRoomIn(shape, length, capacity);
-        write(from.first(), from.first() + from.positions());
-        copy(from, true);
-    }
-
-    private void copy(KeyValuePages others, boolean inwards) {
-        long bytes = shape.layerPageBytes();
-        int first = others.first() / PAGE_POSITIONS;
-        for (int layer = 0; layer < shape.layers(); layer++) {
-            MemorySegment all = others.layer(layer);
-            for (int page = 0; page < others.pages(); page++) {
-                MemorySegment mine = pages.get(first + page).memory().asSlice(layer * bytes, bytes);
-                MemorySegment other = all.asSlice(page * bytes, bytes);
-                MemorySegment.copy(inwards ? other : mine, 0, inwards ? mine : other, 0, bytes);
-            }
-        }
-    }
-
-    @Override
-    public int length() {
-        return length;
-    }
-
-    @Override
-    public int capacity() {
-        return capacity;
-    }
-
-    @Override
-    public void truncate(int newLength) {
-        Bounds.requireRange("positions to keep", newLength, 0, length);
-        keepPages(Math.ceilDiv(newLength, PAGE_POSITIONS));
-        length = newLength;
-    }
-
-    private void keepPages(int count) {
-        while (pages.size() > count) {
-            pool.giveBack(pages.removeLast());
-        }
-    }
-
-    @Override
-    public long sizeBytes() {
-        return pages.size() * shape.pageBytes();
+    HostSequence(HostCache cache, int capacity) {
+        super(cache.shape(), capacity, cache::pool, new Object());
+        this.cache = cache;
+        shape = cache.shape();
     }
 
     @Override
     public HostSequence fork(int positions) {
-        Bounds.requireRange("positions to share", positions, 0, length);
-        var fork = new HostSequence(shape, capacity, pool);
-        if (shape.pageBytes() > 0) {
-            int whole = positions / PAGE_POSITIONS;
-            pages.subList(0, whole).forEach(page -> fork.pages.add(pool.share(page)));
-            if (whole * PAGE_POSITIONS < positions) {
-                fork.pages.add(copyOf(pages.get(whole)));
-            }
-        }
-        fork.length = positions;
+        var fork = new HostSequence(cache, capacity());
+        fork.beginAs(this, positions);
         return fork;
     }
 
-    private HostPages.Page copyOf(HostPages.Page page) {
-        HostPages.Page copy = pool.take();
-        copy.memory().copyFrom(page.memory());
-        return copy;
-    }
-
-    /** Is about to write positions first..end-1, and holds 0..end-1 from now on. */
-    void write(int first, int end) {
-        if (shape.pageBytes() > 0) {
-            int needed = Math.ceilDiv(end, PAGE_POSITIONS);
-            for (int i = first / PAGE_POSITIONS; i < Math.min(needed, pages.size()); i++) {
-                HostPages.Page shared = pages.get(i);
-                if (pool.isShared(shared)) {
-                    pages.set(i, copyOf(shared));
-                    pool.giveBack(shared);
-                }
-            }
-            keepPages(needed);
-            while (pages.size() < needed) {
-                pages.add(pool.take());
-            }
-        }
-        length = end;
-    }
-
-    /** The page that holds a position. */
+    /** The page that holds a position of the layers without a window. */
     public MemorySegment page(int position) {
-        return pages.get(position / PAGE_POSITIONS).memory();
+        return block(CachePart.Pool.PAGES, position).memory();
+    }
+
+    /** The page that holds a position of one part. */
+    public MemorySegment page(int part, int position) {
+        return block(shape.part(part).pool(), position).memory();
+    }
+
+    public int headSize(int part) {
+        return shape.part(part).size();
     }
 
     /** Byte of a page at which the keys of one head start. */
     public long keysOffset(int layer, int kvHead) {
-        return ((long) layer * 2 * shape.kvHeads() + kvHead)
-                * PAGE_POSITIONS
-                * shape.type().headBytes(shape.headSize());
+        return cache.offset(layer)
+                + (long) kvHead * PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
     }
 
     /** As {@link #keysOffset}, for the values. */
     public long valuesOffset(int layer, int kvHead) {
-        return keysOffset(layer, kvHead + shape.kvHeads());
+        return keysOffset(layer, kvHead + shape.part(layer).heads());
+    }
+
+    /** Byte of a page at which the row starts that ends with this position. */
+    long rowOffset(int part, int position) {
+        CachePart rows = shape.part(part);
+        return cache.offset(part) + position % PAGE_POSITIONS / rows.ratio() * rows.rowBytes(shape.type());
+    }
+
+    void storeRow(int part, int position, float[] values, int from) {
+        CacheType type = shape.type() == CacheType.F32 ? CacheType.F32 : CacheType.F16;
+        storeValue(page(part, position), rowOffset(part, position), values, from, headSize(part), type);
     }
 
     /** One number of a position's key, as attention sees it. */
     public float key(int layer, int kvHead, int position, int column) {
-        MemorySegment page = page(position);
+        MemorySegment page = page(layer, position);
         long keys = keysOffset(layer, kvHead);
         int slot = position % PAGE_POSITIONS;
         int at = column * PAGE_POSITIONS + slot;
@@ -191,7 +110,7 @@ public final class HostSequence implements SequenceMemory {
 
     /** One number of a position's value, as attention sees it. */
     public float value(int layer, int kvHead, int position, int column) {
-        MemorySegment page = page(position);
+        MemorySegment page = page(layer, position);
         long start = valueStart(layer, kvHead, position);
         return switch (shape.type()) {
             case F32 -> page.get(FLOAT, start + (long) Float.BYTES * column);
@@ -206,7 +125,7 @@ public final class HostSequence implements SequenceMemory {
 
     private long valueStart(int layer, int kvHead, int position) {
         return valuesOffset(layer, kvHead)
-                + position % PAGE_POSITIONS * shape.type().headBytes(shape.headSize());
+                + position % PAGE_POSITIONS * shape.type().headBytes(headSize(layer));
     }
 
     private static long keyLevel(long block, int column, int slot) {
@@ -214,15 +133,26 @@ public final class HostSequence implements SequenceMemory {
     }
 
     void store(int layer, int position, float[] keys, float[] values, int offset) {
-        int size = shape.headSize();
-        for (int head = 0; head < shape.kvHeads(); head++) {
-            storeKey(page(position), keysOffset(layer, head), position % PAGE_POSITIONS, keys, offset + head * size);
-            storeValue(page(position), valueStart(layer, head, position), values, offset + head * size);
+        int size = headSize(layer);
+        for (int head = 0; head < shape.part(layer).heads(); head++) {
+            storeKey(
+                    page(layer, position),
+                    keysOffset(layer, head),
+                    position % PAGE_POSITIONS,
+                    keys,
+                    offset + head * size,
+                    size);
+            storeValue(
+                    page(layer, position),
+                    valueStart(layer, head, position),
+                    values,
+                    offset + head * size,
+                    size,
+                    shape.type());
         }
     }
 
-    private void storeKey(MemorySegment page, long to, int slot, float[] keys, int from) {
-        int size = shape.headSize();
+    private void storeKey(MemorySegment page, long to, int slot, float[] keys, int from, int size) {
         switch (shape.type()) {
             case F32 -> {
                 for (int c = 0; c < size; c++) {
@@ -249,9 +179,8 @@ public final class HostSequence implements SequenceMemory {
         }
     }
 
-    private void storeValue(MemorySegment page, long to, float[] values, int from) {
-        int size = shape.headSize();
-        switch (shape.type()) {
+    private void storeValue(MemorySegment page, long to, float[] values, int from, int size, CacheType type) {
+        switch (type) {
             case F32 -> MemorySegment.copy(values, from, page, FLOAT, to, size);
             case F16 -> {
                 for (int c = 0; c < size; c++) {
@@ -295,14 +224,5 @@ public final class HostSequence implements SequenceMemory {
 
     private static byte level(float value, float max) {
         return max == 0 ? 0 : (byte) ((value * (127f / max) + Exponential.ROUND) - Exponential.ROUND);
-    }
-
-    @Override
-    public void close() {
-        if (!closed) {
-            closed = true;
-            keepPages(0);
-            length = 0;
-        }
     }
 }

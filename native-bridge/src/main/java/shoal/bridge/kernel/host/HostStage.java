@@ -5,18 +5,21 @@ import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheOp;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.NoNumberException;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PausedBatch;
 import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
-import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
@@ -35,16 +38,17 @@ final class HostStage implements CompiledStage {
     private final BatchAttention attentions;
     private final WholeTextOperations wholeTexts;
     private final boolean needsWholeTexts;
-    private final HostPages pages;
-    private final HostBuffer[] buffers;
-    private final Map<RopeTable, float[]> angles = new IdentityHashMap<>();
-    private final Map<Op.Experts, ExpertBuffers> expertBuffers = new IdentityHashMap<>();
+    private final HostCache cache;
+    private final HostSlots slots;
+    private final HostRopes ropes;
+    private final HostExperts experts;
+    private final RowOperations rowOperations;
+    private final StateOperations states;
+    private final RowAttention rowAttention;
+    private final ProgramCut cut;
 
-    private @Nullable ProgramCut cut;
-
-    // Of the batch that runs now: per token its position and its slice's sequence.
-    private int[] positions = new int[0];
-    private HostSequence[] sequences = new HostSequence[0];
+    /** Layers from this one on write no cache, so they run only for the tokens whose logits are wanted. */
+    private final int firstReadOnly;
 
     HostStage(StageProgram program, HostOperations operations, ComputePool pool) {
         this.program = program;
@@ -52,37 +56,77 @@ final class HostStage implements CompiledStage {
         this.pool = pool;
         products = new MatrixProducts(operations, pool);
         attentions = new BatchAttention(program.cache(), operations, pool);
-        pages = new HostPages(program.cache());
-        buffers = program.slots().stream()
+        cache = new HostCache(program.cache());
+        HostBuffer[] buffers = program.slots().stream()
                 .map(slot -> new HostBuffer(slot.width()))
                 .toArray(HostBuffer[]::new);
         wholeTexts = new WholeTextOperations(buffers, operations, pool);
         needsWholeTexts = program.needsWholeTexts();
+        slots = new HostSlots(buffers);
+        ropes = new HostRopes(slots, pool);
+        experts = new HostExperts(slots, operations, pool);
+        rowOperations = new RowOperations(slots, operations, pool, ropes);
+        states = new StateOperations(cache, slots, operations, pool);
+        rowAttention = new RowAttention(program.cache(), slots, operations, pool);
+        cut = new ProgramCut(program);
+        List<CachePart> parts = program.cache().parts();
+        boolean skips = program.givesLogits() && !needsWholeTexts && program.finalStates() == null && !parts.isEmpty();
+        firstReadOnly = skips ? parts.getLast().layer() + 1 : program.cache().layers();
     }
 
     @Override
     public SequenceMemory openSequence(int capacity) {
-        return new HostSequence(program.cache(), capacity, pages);
+        return new HostSequence(cache, capacity);
     }
 
     @Override
     public int pagesInUse() {
-        return pages.used();
+        return cache.pool(CachePart.Pool.PAGES).used();
     }
 
     @Override
     public void close() {
-        pages.close();
+        cache.close();
     }
 
     @Override
     public synchronized void run(StageBatch batch) {
         check(batch);
-        if (batch.tokenCount() > 0) {
-            start(batch);
-            compute(program.body(), batch.tokenCount(), batch);
-            finish(batch);
+        if (batch.tokenCount() == 0) {
+            return;
         }
+        BatchRows rows = start(batch);
+        try {
+            if (firstReadOnly < program.cache().layers()) {
+                runWithFewerRows(batch, rows);
+            } else {
+                compute(program.body(), rows.count(), batch, rows);
+                finish(batch, rows);
+            }
+        } finally {
+            rows.release();
+        }
+    }
+
+    private void runWithFewerRows(StageBatch batch, BatchRows rows) {
+        int at = cut.start(firstReadOnly);
+        compute(program.body().subList(0, at), rows.count(), batch, rows);
+        int[] wanted = batch.logitRows();
+        if (wanted.length == 0) {
+            return;
+        }
+        cut.carriedInto(firstReadOnly).forEach(slot -> select(buffer(slot), buffer(slot), wanted));
+        rows.keep(wanted);
+        ropes.forget();
+        compute(program.body().subList(at, program.body().size()), wanted.length, batch, rows);
+        finish(
+                new StageBatch(
+                        batch.slices(),
+                        null,
+                        null,
+                        IntStream.range(0, wanted.length).toArray(),
+                        batch.output()),
+                rows);
     }
 
     @Override
@@ -90,8 +134,7 @@ final class HostStage implements CompiledStage {
         check(batch);
         Bounds.requireRange("tokens", batch.tokenCount(), 1, Integer.MAX_VALUE);
         Bounds.requireRange("layers", layers, 1, program.cache().layers());
-        start(batch);
-        var begun = new Paused(batch);
+        var begun = new Paused(batch, start(batch));
         begun.compute(layers);
         return begun;
     }
@@ -99,10 +142,12 @@ final class HostStage implements CompiledStage {
     /** Keeps what the next layer needs, while other batches use the stage's buffers. */
     private final class Paused implements PausedBatch {
         private final StageBatch batch;
-        private float[] carried = new float[0];
+        private final BatchRows rows;
+        private final Map<Slot, float[]> carried = new HashMap<>();
         private int layers;
 
-        Paused(StageBatch batch) {
+        Paused(StageBatch batch, BatchRows rows) {
+            this.rows = rows;
             this.batch = batch;
         }
 
@@ -121,36 +166,27 @@ final class HostStage implements CompiledStage {
                                 "a sequence was closed while its tokens waited for layer " + layers);
                     }
                 }
-                placeTokens(batch);
-                System.arraycopy(
-                        carried, 0, buffer(place(layers).carried()).overwrite(batch.tokenCount()), 0, carried.length);
+                ropes.forget();
+                carried.forEach((slot, values) ->
+                        System.arraycopy(values, 0, slots.overwrite(slot, rows.count()), 0, values.length));
                 compute(upTo);
             }
         }
 
         private void compute(int upTo) {
-            boolean last = upTo == program.cache().layers();
-            int from = layers == 0 ? 0 : place(layers).operation();
-            int to = last ? program.body().size() : place(upTo).operation();
-            HostStage.this.compute(program.body().subList(from, to), batch.tokenCount(), batch);
+            HostStage.this.compute(
+                    program.body().subList(cut.start(layers), cut.start(upTo)), rows.count(), batch, rows);
             layers = upTo;
-            if (last) {
-                finish(batch);
-                carried = new float[0];
+            carried.clear();
+            if (upTo == program.cache().layers()) {
+                finish(batch, rows);
+                rows.release();
             } else {
-                Slot slot = place(upTo).carried();
-                carried = Arrays.copyOf(buffer(slot).values(), batch.tokenCount() * slot.width());
+                cut.carriedInto(upTo)
+                        .forEach(slot ->
+                                carried.put(slot, Arrays.copyOf(slots.read(slot), rows.count() * slot.width())));
             }
         }
-    }
-
-    private ProgramCut.Place place(int layers) {
-        ProgramCut known = cut;
-        if (known == null) {
-            known = new ProgramCut(program);
-            cut = known;
-        }
-        return known.placeBehind(layers);
     }
 
     private void check(StageBatch batch) {
@@ -166,58 +202,52 @@ final class HostStage implements CompiledStage {
     }
 
     /** Makes room for the batch's positions and takes its input. */
-    private void start(StageBatch batch) {
-        for (StageBatch.Slice slice : batch.slices()) {
-            ((HostSequence) slice.sequence()).write(slice.firstPosition(), slice.firstPosition() + slice.tokenCount());
-        }
-        placeTokens(batch);
+    private BatchRows start(StageBatch batch) {
+        ropes.forget();
         if (!program.readsTokens()) {
-            int tokens = batch.tokenCount();
-            MemorySegment input = present(batch.input());
-            float[] values = buffer(program.input()).overwrite(tokens);
-            MemorySegment.copy(
-                    input, FLOAT, 0, values, 0, tokens * program.input().width());
+            take(batch.input(), program.input(), batch.tokenCount());
+        }
+        Slot pictures = program.pictures();
+        if (pictures != null) {
+            take(batch.pictures(), pictures, batch.tokenCount());
+        }
+        return new BatchRows(batch);
+    }
+
+    private void take(@Nullable MemorySegment input, Slot slot, int rows) {
+        if (input == null) {
+            Arrays.fill(slots.overwrite(slot, rows), 0, rows * slot.width(), 0f);
+        } else {
+            MemorySegment.copy(input, FLOAT, 0, slots.overwrite(slot, rows), 0, rows * slot.width());
         }
     }
 
-    private void compute(List<Op> ops, int rows, StageBatch batch) {
+    private void compute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
         for (int i = 0; i < ops.size(); ) {
-            i += execute(ops.subList(i, ops.size()), rows, batch);
+            i += execute(ops.subList(i, ops.size()), rows, batch, tokens);
         }
     }
 
-    private void finish(StageBatch batch) {
+    private void finish(StageBatch batch, BatchRows tokens) {
+        MemorySegment finalStates = batch.finalStates();
+        if (finalStates != null) {
+            Slot slot = present(program.finalStates());
+            MemorySegment.copy(slots.read(slot), 0, finalStates, FLOAT, 0, tokens.count() * slot.width());
+        }
         int rows = batch.tokenCount();
         if (program.givesLogits()) {
             rows = batch.logitRows().length;
             if (rows == 0) {
                 return;
             }
-            compute(program.head(), rows, batch);
+            compute(program.head(), rows, batch, tokens);
         }
         Slot output = program.output();
         MemorySegment.copy(buffer(output).values(), 0, batch.output(), FLOAT, 0, rows * output.width());
     }
 
-    private void placeTokens(StageBatch batch) {
-        int tokens = batch.tokenCount();
-        angles.clear();
-        if (positions.length < tokens) {
-            positions = new int[tokens];
-            sequences = new HostSequence[tokens];
-        }
-        int token = 0;
-        for (StageBatch.Slice slice : batch.slices()) {
-            HostSequence sequence = (HostSequence) slice.sequence();
-            for (int i = 0; i < slice.tokenCount(); i++) {
-                positions[token] = slice.firstPosition() + i;
-                sequences[token++] = sequence;
-            }
-        }
-    }
-
     /** Runs the first of some operations, with products of the same rows that follow it; returns how many that were. */
-    private int execute(List<Op> ops, int rows, StageBatch batch) {
+    private int execute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
         switch (ops.getFirst()) {
             case Op.Embed(PreparedWeights table, Slot out) ->
                 embed((HostWeights) table, present(batch.tokenIds()), out, rows);
@@ -231,16 +261,13 @@ final class HostStage implements CompiledStage {
             case Op.MatMul first -> {
                 return multiply(first.in(), ops, rows);
             }
-            case Op.Rope rope -> rope(rope, rows);
-            case Op.Store(int layer, Slot keys, Slot values) -> store(layer, keys, values, rows);
-            case Op.Attention attention ->
-                attentions.attend(
-                        attention,
-                        sequences,
-                        positions,
-                        rows,
-                        buffer(attention.queries()).values(),
-                        buffer(attention.out()).overwrite(rows));
+            case Op.Rope rope ->
+                ropes.rotate(
+                        new RowOp.Rotate(rope.values(), rope.headSize(), 0, rope.table(), 0, null),
+                        rope.heads(),
+                        tokens);
+            case Op.Store(int layer, Slot keys, Slot values) -> store(layer, keys, values, tokens);
+            case Op.Attention op -> attend(new CacheOp.AttendSpans(op, null, false), tokens);
             case Op.Gate(Slot gate, Slot up, Op.Gating gating) -> gate(buffer(gate), buffer(up), gating, rows);
             case Op.Gelu(Slot values) -> gelu(buffer(values).change(), rows * values.width());
             case Op.Scale(Slot values, float factor) -> scale(buffer(values).change(), rows * values.width(), factor);
@@ -255,7 +282,25 @@ final class HostStage implements CompiledStage {
                         rows,
                         sum.width());
             case Op.SelectRows(Slot in, Slot out) -> select(buffer(in), buffer(out), batch.logitRows());
-            case Op.Experts experts -> experts(experts, rows);
+            case Op.Experts op -> experts.run(op, rows);
+            case ProductOp.Mixture op -> experts.run(op, rows);
+            case ProductOp.PerHead op ->
+                products.multiplyPerHead((HostWeights) op.stacked(), buffer(op.in()), buffer(op.out()), rows);
+            case ProductOp.Lookup(PreparedWeights table, Slot ids, Slot out) ->
+                embed(
+                        (HostWeights) table,
+                        IntStream.range(0, rows)
+                                .map(t -> Math.clamp((int) slots.read(ids)[t], 0, table.rows() - 1))
+                                .toArray(),
+                        out,
+                        rows);
+            case RowOp op -> rowOperations.execute(op, rows, batch, tokens);
+            case CacheOp.WithHistory op -> states.execute(op, tokens);
+            case CacheOp.Recurrence op -> states.recur(op, tokens);
+            case CacheOp.StoreRows op -> rowAttention.store(op, tokens);
+            case CacheOp.SelectBlocks op -> rowAttention.select(op, tokens);
+            case CacheOp.AttendRows op -> rowAttention.attend(op, tokens);
+            case CacheOp.AttendSpans op -> attend(op, tokens);
             case Op.WholeText op -> wholeTexts.execute(op, batch);
         }
         return 1;
@@ -319,62 +364,25 @@ final class HostStage implements CompiledStage {
         return together.size();
     }
 
-    /** Of a matrix's rows, from firstRow on, as many as out is wide. */
-    private static MatrixProducts.Product product(Op.Linear linear, int firstRow, HostBuffer out) {
-        return new MatrixProducts.Product((HostWeights) linear.weights(), linear.bias(), firstRow, out);
+    private void attend(CacheOp.AttendSpans spans, BatchRows tokens) {
+        Op.Attention op = spans.attention();
+        Slot ahead = spans.ahead();
+        attentions.attend(
+                op,
+                tokens,
+                ahead == null ? null : slots.read(ahead),
+                spans.chunked(),
+                slots.read(op.queries()),
+                slots.overwrite(op.out(), tokens.count()));
     }
 
-    private void rope(Op.Rope rope, int rows) {
-        RopeTable table = rope.table();
-        float[] turns = angles.computeIfAbsent(table, key -> turns(key, rows));
-        float[] values = buffer(rope.values()).change();
-        int pairs = table.pairs();
-        boolean neighbours = switch (table.pairing()) {
-            case NEIGHBOURS -> true;
-            case HALVES -> false;
-        };
-        int step = neighbours ? 2 : 1;
-        int distance = neighbours ? 1 : pairs;
-        pool.ranges(rows, pool.pieces(4L * rows * rope.heads() * pairs), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                for (int head = 0; head < rope.heads(); head++) {
-                    int base = t * rope.values().width() + head * rope.headSize();
-                    for (int i = 0; i < pairs; i++) {
-                        float cos = turns[2 * (t * pairs + i)];
-                        float sin = turns[2 * (t * pairs + i) + 1];
-                        int first = base + i * step;
-                        float a = values[first];
-                        float b = values[first + distance];
-                        values[first] = a * cos - b * sin;
-                        values[first + distance] = a * sin + b * cos;
-                    }
-                }
-            }
-        });
-    }
-
-    /** Per token and pair cosine and sine. StrictMath, since Math may differ in the last bit from machine to machine. */
-    private float[] turns(RopeTable table, int rows) {
-        int pairs = table.pairs();
-        float[] turns = new float[2 * rows * pairs];
-        pool.ranges(rows, pool.pieces(100L * rows * pairs), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                for (int i = 0; i < pairs; i++) {
-                    double angle = positions[t] * table.frequencies()[i];
-                    turns[2 * (t * pairs + i)] = (float) StrictMath.cos(angle) * table.magnitude();
-                    turns[2 * (t * pairs + i) + 1] = (float) StrictMath.sin(angle) * table.magnitude();
-                }
-            }
-        });
-        return turns;
-    }
-
-    private void store(int layer, Slot keys, Slot values, int rows) {
+    private void store(int layer, Slot keys, Slot values, BatchRows tokens) {
+        int rows = tokens.count();
         float[] k = buffer(keys).values();
         float[] v = buffer(values).values();
         pool.ranges(rows, pool.pieces(4L * rows * keys.width()), (from, to) -> {
             for (int t = from; t < to; t++) {
-                sequences[t].store(layer, positions[t], k, v, t * keys.width());
+                tokens.sequence(t).store(layer, tokens.position(t), k, v, t * keys.width());
             }
         });
     }
@@ -432,113 +440,8 @@ final class HostStage implements CompiledStage {
         }
     }
 
-    private void experts(Op.Experts op, int rows) {
-        ExpertBuffers room = expertBuffers.computeIfAbsent(op, ExpertBuffers::new);
-        HostBuffer in = buffer(op.in());
-        int hidden = op.in().width();
-        int used = op.used();
-        products.multiply(List.of(product(op.router(), 0, room.probabilities)), in, rows);
-        int[] chosen = new int[rows * used];
-        float[] shares = new float[rows * used];
-        for (int t = 0; t < rows; t++) {
-            route(
-                    room.probabilities.change(),
-                    t * op.experts(),
-                    op.experts(),
-                    used,
-                    op.normalise(),
-                    chosen,
-                    shares,
-                    t * used);
-        }
-        float[] parts = room.parts.overwrite(rows * used);
-        List<Integer> members = new ArrayList<>();
-        for (int expert = 0; expert < op.experts(); expert++) {
-            members.clear();
-            for (int i = 0; i < chosen.length; i++) {
-                if (chosen[i] == expert) {
-                    members.add(i);
-                }
-            }
-            if (members.isEmpty()) {
-                continue;
-            }
-            int count = members.size();
-            float[] gathered = room.gathered.overwrite(count);
-            for (int i = 0; i < count; i++) {
-                System.arraycopy(in.values(), members.get(i) / used * hidden, gathered, i * hidden, hidden);
-            }
-            int width = room.gate.width();
-            products.multiply(
-                    List.of(product(op.gate(), expert * width, room.gate), product(op.up(), expert * width, room.up)),
-                    room.gathered,
-                    count);
-            gate(room.gate, room.up, op.gating(), count);
-            products.multiply(List.of(product(op.down(), expert * hidden, room.down)), room.gate, count);
-            float[] down = room.down.values();
-            for (int i = 0; i < count; i++) {
-                System.arraycopy(down, i * hidden, parts, members.get(i) * hidden, hidden);
-            }
-        }
-        float[] out = buffer(op.out()).overwrite(rows);
-        for (int t = 0; t < rows; t++) {
-            for (int c = 0; c < hidden; c++) {
-                float sum = 0;
-                for (int rank = 0; rank < used; rank++) {
-                    int i = t * used + rank;
-                    sum = Math.fma(shares[i], parts[i * hidden + c], sum);
-                }
-                out[t * hidden + c] = sum;
-            }
-        }
-    }
-
-    /** Softmax over experts in place, then the used highest and their shares. */
-    private static void route(
-            float[] logits,
-            int offset,
-            int experts,
-            int used,
-            boolean normalise,
-            int[] chosen,
-            float[] shares,
-            int at) {
-        float max = Float.NEGATIVE_INFINITY;
-        for (int e = 0; e < experts; e++) {
-            max = Math.max(max, logits[offset + e]);
-        }
-        float sum = 0;
-        for (int e = 0; e < experts; e++) {
-            float p = Exponential.exp(logits[offset + e] - max);
-            logits[offset + e] = p;
-            sum += p;
-        }
-        float chosenSum = 0;
-        for (int rank = 0; rank < used; rank++) {
-            int best = -1;
-            for (int e = 0; e < experts; e++) {
-                if (logits[offset + e] >= 0 && (best < 0 || logits[offset + e] > logits[offset + best])) {
-                    best = e;
-                }
-            }
-            if (best < 0) {
-                throw new NoNumberException("the router's output is not a number");
-            }
-            chosen[at + rank] = best;
-            shares[at + rank] = logits[offset + best] / sum;
-            chosenSum += shares[at + rank];
-            logits[offset + best] = -1;
-        }
-        if (normalise) {
-            float divisor = Math.max(chosenSum, 6.103515625e-5f); // the least normal F16, as llama.cpp bounds it
-            for (int rank = 0; rank < used; rank++) {
-                shares[at + rank] /= divisor;
-            }
-        }
-    }
-
     private HostBuffer buffer(Slot slot) {
-        return buffers[slot.index()];
+        return slots.buffer(slot);
     }
 
     private static <T> T present(@Nullable T value) {
@@ -546,26 +449,5 @@ final class HostStage implements CompiledStage {
             throw new IllegalStateException("checked before, yet missing");
         }
         return value;
-    }
-
-    /** What an experts operation needs beside the program's slots. */
-    private static final class ExpertBuffers {
-        private final HostBuffer probabilities;
-        private final HostBuffer gathered;
-        private final HostBuffer gate;
-        private final HostBuffer up;
-        private final HostBuffer down;
-        private final HostBuffer parts;
-
-        ExpertBuffers(Op.Experts op) {
-            int hidden = op.in().width();
-            int width = op.gate().weights().rows() / op.experts();
-            probabilities = new HostBuffer(op.experts());
-            gathered = new HostBuffer(hidden);
-            gate = new HostBuffer(width);
-            up = new HostBuffer(width);
-            down = new HostBuffer(hidden);
-            parts = new HostBuffer(hidden);
-        }
     }
 }

@@ -1,6 +1,9 @@
 package shoal.bridge.kernel.host;
 
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 
@@ -11,6 +14,7 @@ final class MatrixProducts {
 
     private final HostOperations operations;
     private final ComputePool pool;
+    private final Map<Integer, List<HostBuffer>> headsByWidth = new HashMap<>();
 
     MatrixProducts(HostOperations operations, ComputePool pool) {
         this.operations = operations;
@@ -33,6 +37,29 @@ final class MatrixProducts {
                 from = to;
             }
         }
+    }
+
+    /** Computes a {@link ProductOp.PerHead}. Threads take whole heads. */
+    void multiplyPerHead(HostWeights stacked, HostBuffer in, HostBuffer out, int tokens) {
+        int columns = stacked.columns();
+        int heads = in.width() / columns;
+        int rows = out.width() / heads;
+        List<HostBuffer> inputs = headsByWidth.computeIfAbsent(columns, _ -> new ArrayList<>());
+        while (inputs.size() < heads) {
+            inputs.add(new HostBuffer(columns));
+        }
+        float[] results = out.overwrite(tokens);
+        pool.ranges(heads, pool.pieces((long) out.width() * columns * tokens), (from, to) -> {
+            HostBuffer input = inputs.get(from);
+            for (int head = from; head < to; head++) {
+                float[] values = input.overwrite(tokens);
+                for (int t = 0; t < tokens; t++) {
+                    System.arraycopy(in.values(), t * in.width() + head * columns, values, t * columns, columns);
+                }
+                operations.prepare(stacked, input, tokens, pool, 1);
+                operations.multiply(stacked, head * rows, rows, input, tokens, results, out.width(), head * rows);
+            }
+        });
     }
 
     private static GgmlType type(List<Product> products, int index) {

@@ -106,7 +106,7 @@ public final class ScalarOperations implements HostOperations {
     @Override
     public void attend(AttentionBlock block) {
         HostSequence sequence = block.sequence();
-        int size = sequence.shape().headSize();
+        int size = sequence.headSize(block.layer());
         float[] lanes = new float[SumOrder.LANES];
         float[] scores = new float[block.end(block.count() - 1)];
         for (int i = 0; i < block.count(); i++) {

@@ -36,7 +36,7 @@ final class VectorAttention {
     private final int[] places = new int[TOGETHER];
 
     void attend(AttentionBlock block) {
-        int size = block.sequence().shape().headSize();
+        int size = block.sequence().headSize(block.layer());
         int count = block.count();
         int start = block.first(0) / PAGE * PAGE;
         int end = (block.end(count - 1) + PAGE - 1) / PAGE * PAGE;
@@ -293,9 +293,9 @@ final class VectorAttention {
     }
 
     private void loadKeys(HostSequence sequence, int layer, int kvHead, int position) {
-        MemorySegment from = sequence.page(position);
+        MemorySegment from = sequence.page(layer, position);
         long at = sequence.keysOffset(layer, kvHead);
-        int size = sequence.shape().headSize();
+        int size = sequence.headSize(layer);
         switch (sequence.shape().type()) {
             case F32 -> MemorySegment.copy(from, ValueLayout.JAVA_FLOAT, at, page, 0, PAGE * size);
             case F16 -> halves(from, at, page, PAGE * size);
@@ -308,9 +308,9 @@ final class VectorAttention {
     }
 
     private void loadValues(HostSequence sequence, int layer, int kvHead, int position) {
-        MemorySegment from = sequence.page(position);
+        MemorySegment from = sequence.page(layer, position);
         long at = sequence.valuesOffset(layer, kvHead);
-        int size = sequence.shape().headSize();
+        int size = sequence.headSize(layer);
         switch (sequence.shape().type()) {
             case F32 -> MemorySegment.copy(from, ValueLayout.JAVA_FLOAT, at, page, 0, PAGE * size);
             case F16 -> halves(from, at, page, PAGE * size);

@@ -6,7 +6,9 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
+import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -22,7 +24,7 @@ public final class Architectures {
     private static final List<Architecture> ALL = List.of(
             new LlamaArchitecture(),
             new Smollm3Architecture(),
-            new Qwen2Architecture(),
+            new Qwen2Architecture("qwen2"),
             new Qwen2MoeArchitecture(),
             new Qwen3Architecture(),
             new Qwen3MoeArchitecture(),
@@ -31,9 +33,31 @@ public final class Architectures {
             new Phi3Architecture(),
             new GptOssArchitecture(),
             new OlmoeArchitecture(),
-            new GraniteArchitecture(),
+            new GraniteArchitecture("granite"),
             new Starcoder2Architecture(),
             new StablelmArchitecture(),
+            new Qwen35Architecture("qwen35"),
+            new Qwen35Architecture("qwen35moe"),
+            new Qwen35Architecture("qwen3next"),
+            new Qwen4Architecture(),
+            new Qwen3VlArchitecture("qwen3vl"),
+            new Qwen3VlArchitecture("qwen3vlmoe"),
+            new Qwen2Architecture("qwen2vl"),
+            new GemmaArchitecture(),
+            new Gemma3nArchitecture(),
+            new Gemma4Architecture(),
+            new DeepSeek2Architecture(),
+            new DeepSeek4Architecture(),
+            new Glm4MoeArchitecture(),
+            new MinimaxM2Architecture(),
+            new Mistral3Architecture(),
+            new Lfm2Architecture("lfm2"),
+            new Lfm2Architecture("lfm2moe"),
+            new NemotronHArchitecture("nemotron_h"),
+            new NemotronHArchitecture("nemotron_h_moe"),
+            new Olmo2Architecture(),
+            new GraniteArchitecture("granitemoe"),
+            new Llama4Architecture(),
             new BertArchitecture(),
             new NomicBertArchitecture(),
             new GemmaEmbeddingArchitecture());
@@ -63,13 +87,18 @@ public final class Architectures {
                 return architecture;
             }
         }
-        throw new MalformedException(
-                "architecture " + name + " is not supported; supported are " + String.join(", ", names()));
+        throw new MalformedException("architecture " + name + " is not supported; supported are "
+                + String.join(", ", names()) + ". " + NearestModel.advice(name));
     }
 
     /** The model's measures; a vocabulary file will do. */
     public static ModelConfig config(Gguf header) {
         return of(header).config(header);
+    }
+
+    /** What its layers hand on and remember; a vocabulary file will do. */
+    public static ModelLayout layout(Gguf header) {
+        return of(header).layout(config(header), MetadataKeys.of(header));
     }
 
     /** How the model embeds or ranks, or null if it generates text; a vocabulary file will do. */
@@ -87,7 +116,7 @@ public final class Architectures {
 
     /** What a stage of these layers will take. */
     public static StageMemory memory(Gguf header, LayerRange range, CacheType cacheType) {
-        return StageMemory.of(header, config(header), range, cacheType(header, cacheType));
+        return StageMemory.of(header, layout(header), range, cacheType(header, cacheType));
     }
 
     /** An encoder keeps keys and values for one batch only, so rounding them would cost accuracy and save little. */
@@ -109,12 +138,16 @@ public final class Architectures {
                     "layers " + range + " are asked for, the model has 0-" + (config.layers() - 1));
         }
         CacheType cacheType = cacheType(header, settings.cacheType());
-        StageMemory memory = StageMemory.of(header, config, range, cacheType);
+        ModelLayout layout = layout(header);
+        StageMemory memory = StageMemory.of(header, layout, range, cacheType);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
         Weights weights = new Weights(source, settings.kernels());
         StageProgram program = architecture.program(config, range, weights, contextLength);
-        weights.requireAllTaken(range, config.layers());
+        weights.requireAllTaken(range, StageExtras.blocks(header));
+        Stage.Extras extras = new StageExtras(
+                        source, layout, new StageSettings(settings.kernels(), contextLength, cacheType))
+                .of(range, weights);
         CompiledStage compiled = settings.kernels().compile(program.withCacheType(cacheType));
-        return new Stage(config, range, compiled, contextLength, memory, source, pooling(header));
+        return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras);
     }
 }

@@ -27,7 +27,7 @@ public final class BertArchitecture implements Architecture {
         boolean erf = weights.header().booleanValue(ERF_GELU, false);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.LAYER);
         stage.embedWithTypes(true);
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.project();
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDeltaAndNorm("attn_output_norm");

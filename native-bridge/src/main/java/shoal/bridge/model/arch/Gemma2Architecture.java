@@ -34,7 +34,7 @@ final class Gemma2Architecture implements Architecture {
                 : StageBlocks.usualScale(config);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed((float) Math.sqrt(config.hidden()));
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);

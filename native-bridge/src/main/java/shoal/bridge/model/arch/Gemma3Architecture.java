@@ -80,7 +80,7 @@ final class Gemma3Architecture implements Architecture {
         float scale = (float) (1 / Math.sqrt(queryScalar(config)));
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed((float) Math.sqrt(config.hidden()));
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.normHeads();

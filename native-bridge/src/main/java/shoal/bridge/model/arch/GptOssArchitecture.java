@@ -23,7 +23,7 @@ final class GptOssArchitecture implements Architecture {
                 MetadataKeys.of(weights.header()).bounded("attention.sliding_window", null, 1, ModelConfig.MAX_CONTEXT);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
@@ -31,7 +31,7 @@ final class GptOssArchitecture implements Architecture {
                     StageBlocks.usualScale(config), layer.index() % 2 == 0 ? window : 0, 0, layer.sinks()));
             layer.addDelta();
             layer.norm("post_attention_norm");
-            layer.experts(Op.Gating.CLAMPED_SILU, true); // a softmax over the chosen alone is the same
+            Experts.bySoftmax(layer, Op.Gating.CLAMPED_SILU, true); // a softmax over the chosen alone is the same
             layer.addDelta();
         }
         stage.head();

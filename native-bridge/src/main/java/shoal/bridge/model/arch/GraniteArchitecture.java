@@ -10,13 +10,8 @@ import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
-/** Granite 3: embedding, residual branches, scores and logits have factors of their own. */
-final class GraniteArchitecture implements Architecture {
-    @Override
-    public String name() {
-        return "granite";
-    }
-
+/** Granite 3, dense or with experts: embedding, residual branches, scores and logits have factors of their own. */
+record GraniteArchitecture(String name) implements Architecture {
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);
@@ -29,7 +24,7 @@ final class GraniteArchitecture implements Architecture {
         Op.Scores scores = Op.Scores.scaled(keys.positiveUnlessZero("attention.scale", StageBlocks.usualScale(config)));
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed(keys.positiveUnlessZero("embedding_scale", 1f));
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
@@ -37,7 +32,13 @@ final class GraniteArchitecture implements Architecture {
             layer.scaleDelta(residual);
             layer.addDelta();
             layer.norm("ffn_norm");
-            layer.gated(Op.Gating.SILU);
+            if (config.experts() == 0) {
+                layer.gated(Op.Gating.SILU);
+            } else {
+                Experts.bySoftmax(layer, Op.Gating.SILU, true);
+                Experts.addShared(
+                        layer, keys.bounded("expert_shared_feed_forward_length", 0, 0, ModelConfig.MAX_FEED_FORWARD));
+            }
             layer.scaleDelta(residual);
             layer.addDelta();
         }

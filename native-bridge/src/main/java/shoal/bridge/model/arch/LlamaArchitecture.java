@@ -51,7 +51,7 @@ final class LlamaArchitecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
@@ -59,7 +59,7 @@ final class LlamaArchitecture implements Architecture {
             layer.addDelta();
             layer.norm("ffn_norm");
             if (config.experts() > 0) {
-                layer.experts(Op.Gating.SILU, true);
+                Experts.bySoftmax(layer, Op.Gating.SILU, true);
             } else {
                 layer.gated(Op.Gating.SILU);
             }

@@ -26,7 +26,7 @@ final class NomicBertArchitecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.LAYER);
         stage.embedWithTypes(false);
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.project();
             layer.rope(rope);
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));

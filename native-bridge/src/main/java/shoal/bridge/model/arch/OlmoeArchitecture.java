@@ -20,7 +20,7 @@ final class OlmoeArchitecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.normProjections();
@@ -28,7 +28,7 @@ final class OlmoeArchitecture implements Architecture {
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDelta();
             layer.norm("ffn_norm");
-            layer.experts(Op.Gating.SILU, false);
+            Experts.bySoftmax(layer, Op.Gating.SILU, false);
             layer.addDelta();
         }
         stage.head();

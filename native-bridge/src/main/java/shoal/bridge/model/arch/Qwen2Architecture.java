@@ -12,7 +12,7 @@ import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /** Qwen 2 and 2.5: biases on queries, keys and values. */
-final class Qwen2Architecture implements Architecture {
+record Qwen2Architecture(String name) implements Architecture {
     static final CheckpointFamily QWEN2 = new CheckpointFamily(
             "Qwen 2",
             "qwen2",
@@ -24,16 +24,11 @@ final class Qwen2Architecture implements Architecture {
             null);
 
     @Override
-    public String name() {
-        return "qwen2";
-    }
-
-    @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);

@@ -4,7 +4,6 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
-import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
@@ -28,21 +27,17 @@ final class Qwen2MoeArchitecture implements Architecture {
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
-        MetadataKeys keys = MetadataKeys.of(weights.header());
-        int stated = keys.bounded("expert_shared_feed_forward_length", 0, 0, ModelConfig.MAX_FEED_FORWARD);
-        int sharedWidth =
-                stated > 0 ? stated : keys.bounded("feed_forward_length", null, 1, ModelConfig.MAX_FEED_FORWARD);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.rope(rope);
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDelta();
             layer.norm("ffn_norm");
-            layer.experts(Op.Gating.SILU, false);
-            layer.addSharedExpert(Op.Gating.SILU, sharedWidth);
+            Experts.bySoftmax(layer, Op.Gating.SILU, false);
+            Experts.addGatedShared(layer);
             layer.addDelta();
         }
         stage.head();

@@ -33,7 +33,7 @@ final class Qwen3Architecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.normHeads();

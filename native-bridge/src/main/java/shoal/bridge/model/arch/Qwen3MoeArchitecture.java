@@ -26,7 +26,7 @@ final class Qwen3MoeArchitecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             layer.normHeads();
@@ -34,7 +34,7 @@ final class Qwen3MoeArchitecture implements Architecture {
             layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
             layer.addDelta();
             layer.norm("ffn_norm");
-            layer.experts(Op.Gating.SILU, true);
+            Experts.bySoftmax(layer, Op.Gating.SILU, true);
             layer.addDelta();
         }
         stage.head();

@@ -13,9 +13,15 @@ final class Ropes {
 
     /** As the metadata says; factors of Llama 3.1 or LongRoPE where the file has them as tensors. */
     static RopeTable scaled(ModelConfig config, Weights weights, int contextLength, RopeTable.Pairing pairing) {
+        return scaled(config, config.ropeBase(), weights, contextLength, pairing);
+    }
+
+    /** As above, with another base. */
+    static RopeTable scaled(
+            ModelConfig config, float base, Weights weights, int contextLength, RopeTable.Pairing pairing) {
         MetadataKeys keys = MetadataKeys.of(weights.header());
         int pairs = config.ropeDimensions() / 2;
-        double[] frequencies = frequencies(config, config.ropeBase());
+        double[] frequencies = frequencies(config.ropeDimensions(), base);
         int originalContext = keys.bounded(
                 "rope.scaling.original_context_length", config.contextLength(), 1, ModelConfig.MAX_CONTEXT);
         float[] factors = pairs == 0 ? null : factors(weights, pairs, contextLength > originalContext);
@@ -32,7 +38,7 @@ final class Ropes {
         switch (type) {
             case "none" -> {}
             case "yarn" -> {
-                interpolate(keys, config, originalContext, factor, frequencies);
+                interpolate(keys, config, base, originalContext, factor, frequencies);
                 magnitude *= 1 + 0.1 * StrictMath.log(factor);
             }
             case null -> scale(frequencies, factor);
@@ -46,13 +52,28 @@ final class Ropes {
 
     /** base^(-2i / dimensions), nothing else. */
     static RopeTable plain(ModelConfig config, float base, RopeTable.Pairing pairing) {
-        return new RopeTable(frequencies(config, base), 1f, pairing);
+        return plain(config.ropeDimensions(), base, pairing);
     }
 
-    private static double[] frequencies(ModelConfig config, float base) {
-        double[] frequencies = new double[config.ropeDimensions() / 2];
+    static RopeTable plain(int dimensions, float base, RopeTable.Pairing pairing) {
+        return new RopeTable(frequencies(dimensions, base), 1f, pairing);
+    }
+
+    /** YaRN's extra length, 1 + slope * ln(factor); 1 for a file without YaRN. */
+    static double yarnLength(MetadataKeys keys, double slope) {
+        return "yarn".equals(keys.text("rope.scaling.type"))
+                ? 1 + slope * StrictMath.log(keys.positiveUnlessZero("rope.scaling.factor", 1f))
+                : 1;
+    }
+
+    static RopeTable shortened(RopeTable table, double divisor) {
+        return new RopeTable(table.frequencies(), (float) (table.magnitude() / divisor), table.pairing());
+    }
+
+    private static double[] frequencies(int dimensions, float base) {
+        double[] frequencies = new double[dimensions / 2];
         for (int i = 0; i < frequencies.length; i++) {
-            frequencies[i] = StrictMath.pow(base, -2.0 * i / config.ropeDimensions());
+            frequencies[i] = StrictMath.pow(base, -2.0 * i / dimensions);
         }
         return frequencies;
     }
@@ -73,11 +94,17 @@ final class Ropes {
 
     /** YaRN (Peng et al. 2023, section 3.2): slow pairs are interpolated, fast ones left alone, those between mixed. */
     private static void interpolate(
-            MetadataKeys keys, ModelConfig config, int originalContext, float factor, double[] frequencies) {
+            MetadataKeys keys,
+            ModelConfig config,
+            float base,
+            int originalContext,
+            float factor,
+            double[] frequencies) {
         double fast = keys.positive("rope.scaling.yarn_beta_fast", 32f);
         double slow = keys.positive("rope.scaling.yarn_beta_slow", 1f);
-        double low = Math.max(0, Math.floor(pairOfTurns(config, originalContext, fast)));
-        double high = Math.min(config.ropeDimensions() - 1.0, Math.ceil(pairOfTurns(config, originalContext, slow)));
+        double low = Math.max(0, Math.floor(pairOfTurns(config, base, originalContext, fast)));
+        double high =
+                Math.min(config.ropeDimensions() - 1.0, Math.ceil(pairOfTurns(config, base, originalContext, slow)));
         for (int i = 0; i < frequencies.length; i++) {
             double ramp = Math.clamp((i - low) / Math.max(0.001, high - low), 0.0, 1.0);
             frequencies[i] = frequencies[i] / factor * ramp + frequencies[i] * (1 - ramp);
@@ -85,9 +112,9 @@ final class Ropes {
     }
 
     /** The pair, as a real number, that turns so many times over the original context. */
-    private static double pairOfTurns(ModelConfig config, int originalContext, double turns) {
+    private static double pairOfTurns(ModelConfig config, float base, int originalContext, double turns) {
         return config.ropeDimensions()
                 * StrictMath.log(originalContext / (turns * 2 * Math.PI))
-                / (2 * StrictMath.log(config.ropeBase()));
+                / (2 * StrictMath.log(base));
     }
 }

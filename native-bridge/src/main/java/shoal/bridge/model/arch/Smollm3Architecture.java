@@ -22,7 +22,7 @@ final class Smollm3Architecture implements Architecture {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         stage.embed();
-        for (StageBlocks.Layer layer : stage.layers()) {
+        for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             layer.project();
             if ((layer.index() + 1) % LAYERS_PER_PLAIN_ONE != 0) {

@@ -1,18 +1,20 @@
 package shoal.bridge.model.arch;
 
-import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.PreparedWeights;
+import shoal.bridge.kernel.ProductOp;
+import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
+import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
@@ -20,41 +22,68 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
 /**
- * The blocks that families are made of; a family's file calls them in its order. They pass three buffers to and fro: x, the
- * residual stream; normed, what a norm makes of it; delta, what attention or feed-forward give back.
+ * The beginning and the end of a stage's program; a family's file puts its {@link Layer}s between them. It unpacks and packs the rows
+ * that the {@link ModelLayout} describes. The range after the last layer is the draft block, which is built by the same calls.
  */
-final class StageBlocks {
+final class StageBlocks extends Scope {
     /** Which norm a family has; the weights are {@code <name>.weight}, and {@code <name>.bias} if the file has it. */
     enum Norm {
         RMS,
-        LAYER
+        LAYER;
+
+        void add(Scope scope, String name, Slot in, Slot out) {
+            float[] weight = scope.vector(name, in.width());
+            float epsilon = scope.config.normEpsilon();
+            scope.add(
+                    switch (this) {
+                        case RMS -> new Op.RmsNorm(in, weight, epsilon, out);
+                        case LAYER ->
+                            new Op.LayerNorm(
+                                    in,
+                                    weight,
+                                    scope.weights.optionalVector(scope.tensor(name + ".bias"), in.width()),
+                                    epsilon,
+                                    out);
+                    });
+        }
     }
 
     /** The id of [SEP] where a file names none. */
     private static final int BERT_SEPARATOR = 102;
 
-    private final ModelConfig config;
-    private final LayerRange range;
-    private final Weights weights;
-    private final Norm norm;
-    private final @Nullable Pooling pooling;
-    private final StageProgram.Builder program = new StageProgram.Builder();
-    private final Map<String, Slot> slots = new HashMap<>();
-    private final Slot x;
-    private final Slot normed;
-    private final Slot delta;
+    final LayerRange range;
+    final Norm norm;
+    final @Nullable Pooling pooling;
+    final ModelLayout layout;
+    final List<ModelLayout.Kept> kept;
+
+    /** The residual stream, or all of them side by side. */
+    final Slot x;
+
+    private final StageProgram.Builder program;
+    private final Slot input;
     private Slot output;
 
     StageBlocks(ModelConfig config, LayerRange range, Weights weights, Norm norm) {
-        this.config = config;
+        this(config, range, weights, norm, new StageProgram.Builder());
+    }
+
+    private StageBlocks(
+            ModelConfig config, LayerRange range, Weights weights, Norm norm, StageProgram.Builder program) {
+        super(config, weights, program);
         this.range = range;
-        this.weights = weights;
         this.norm = norm;
+        this.program = program;
         pooling = Architectures.pooling(weights.header());
-        x = slot("x", config.hidden());
-        normed = slot("normed", config.hidden());
-        delta = slot("delta", config.hidden());
+        layout = Architectures.of(weights.header()).layout(config, metadata);
+        kept = layout.keptBy(range);
+        List<Slot> arriving = carriedInto(range.first());
+        x = arriving.getFirst();
         output = x;
+        input = isFirst() || arriving.size() == 1 ? x : slot("row", layout.rowWidth(range.first()));
+        if (!input.equals(x)) {
+            RowOp.Gather.split(input, arriving).forEach(this::add);
+        }
     }
 
     /** 1 / sqrt(head size), as most families scale their scores. */
@@ -62,49 +91,130 @@ final class StageBlocks {
         return (float) (1 / Math.sqrt(config.headSize()));
     }
 
-    /** The embedding, if the range begins with it. */
+    boolean isFirst() {
+        return range.first() == 0;
+    }
+
+    boolean isDraftBlock() {
+        return range.first() == config.layers();
+    }
+
+    private boolean isLast() {
+        return range.last() >= config.layers() - 1;
+    }
+
+    private List<Slot> carriedInto(int layer) {
+        return layout.carriedInto(layer).stream()
+                .map(each -> slot(each.name(), each.width()))
+                .toList();
+    }
+
+    /** The layout must carry them as far as they are read. */
+    Slot ids() {
+        return slot(ModelLayout.Builder.TOKEN_IDS, 1);
+    }
+
+    /** Columns of the {@link PictureRow}s, which the layout carries to later stages under this name. */
+    Slot ofPictures(String name, int first, int width) {
+        return isFirst() ? columns(name, pictures(), first, width) : slot(name, width);
+    }
+
+    private Slot pictures() {
+        return slot("pictures", layout.pictureWidth());
+    }
+
+    /** The embedding, if the range begins with it; each residual stream starts as a copy of it. */
     void embed() {
         embed(1f);
     }
 
-    /** As above, times a factor. */
+    /** As above, times a factor that does not apply to pictures. */
     void embed(float factor) {
-        if (range.first() == 0) {
-            program.add(new Op.Embed(weights.matrix("token_embd.weight", config.vocabulary(), config.hidden()), x));
-            if (factor != 1f) {
-                program.add(new Op.Scale(x, factor));
-            }
+        if (isDraftBlock()) {
+            joinStateAndToken();
         }
+        if (!isFirst()) {
+            return;
+        }
+        Slot embedded = x.width() == config.hidden() ? x : slot("embedded", config.hidden());
+        add(new Op.Embed(tokenMatrix("token_embd"), embedded));
+        if (factor != 1f) {
+            scale(embedded, factor);
+        }
+        if (layout.carried().stream().anyMatch(each -> each.name().equals(ModelLayout.Builder.TOKEN_IDS))) {
+            add(new RowOp.TokenIds(ids()));
+        }
+        if (layout.pictureWidth() > 0) {
+            program.pictures(pictures());
+            multiply(
+                    embedded,
+                    apply(columns("is text", pictures(), PictureRow.IS_PICTURE, 1), RowOp.Function.LINEAR, -1, 1));
+            addTo(embedded, columns("delta", pictures(), PictureRow.VECTOR, config.hidden()));
+        }
+        if (!embedded.equals(x)) {
+            gather(x.name(), x.width() / config.hidden(), RowOp.Columns.all(embedded));
+        }
+    }
+
+    private void joinStateAndToken() {
+        Slot token = slot("embedded", config.hidden());
+        add(new ProductOp.Lookup(tokenMatrix(ownOfDraft("embed_tokens", "token_embd")), ids(), token));
+        linear(
+                ofDraft("eh_proj"),
+                join("token and state", normed(ofDraft("enorm"), token), normed(ofDraft("hnorm"), x)),
+                x);
+    }
+
+    private String ofDraft(String name) {
+        return "blk." + config.layers() + ".nextn." + name;
+    }
+
+    /** A draft block shares the model's tensor unless it has its own. */
+    private String ownOfDraft(String own, String shared) {
+        return isDraftBlock() && has(ofDraft(own)) ? ofDraft(own) : shared;
+    }
+
+    private PreparedWeights tokenMatrix(String name) {
+        return weights.matrix(name + ".weight", config.vocabulary(), config.hidden());
     }
 
     /** BERT's embedding, if the range begins with it: the norm of the sum of token, token type and, if learned, position. */
     void embedWithTypes(boolean learnedPositions) {
-        if (range.first() != 0) {
+        if (!isFirst()) {
             return;
         }
         Gguf header = weights.header();
-        program.add(new Op.Embed(weights.matrix("token_embd.weight", config.vocabulary(), config.hidden()), delta));
-        if (weights.has("token_types.weight")) {
+        Slot sum = slot("delta", config.hidden());
+        add(new Op.Embed(tokenMatrix("token_embd"), sum));
+        if (has("token_types")) {
             int types = header.intValue("tokenizer.ggml.token_type_count", 2);
             boolean pairs = types > 1 && pooling != null && pooling.ranks();
             int separator = pairs ? header.intValue("tokenizer.ggml.seperator_token_id", BERT_SEPARATOR) : -1;
-            program.add(new Op.AddTokenTypes(
-                    weights.matrix("token_types.weight", types, config.hidden()), separator, delta));
+            add(new Op.AddTokenTypes(weights.matrix("token_types.weight", types, config.hidden()), separator, sum));
         }
         if (learnedPositions) {
-            program.add(new Op.AddPositions(
-                    weights.matrix("position_embd.weight", config.contextLength(), config.hidden()), delta));
+            add(new Op.AddPositions(
+                    weights.matrix("position_embd.weight", config.contextLength(), config.hidden()), sum));
         }
-        program.add(norm("token_embd_norm", delta, x));
+        norm.add(this, "token_embd_norm", sum, x);
     }
 
-    /** The range's layers, in order. */
-    List<Layer> layers() {
-        List<Layer> layers = new ArrayList<>();
-        for (int layer = range.first(); layer <= range.last(); layer++) {
-            layers.add(new Layer(layer));
-        }
-        return layers;
+    /** The range's layers, in order. Each begins in the program when the loop reaches it. */
+    Iterable<Layer> layers() {
+        return () -> new Iterator<>() {
+            private int next = range.first();
+
+            @Override
+            public boolean hasNext() {
+                return next <= range.last();
+            }
+
+            @Override
+            public Layer next() {
+                program.beginLayer();
+                return new Layer(StageBlocks.this, next++);
+            }
+        };
     }
 
     /**
@@ -112,29 +222,37 @@ final class StageBlocks {
      * a pooling gets that in place of the matrix.
      */
     void head() {
+        head((scope, in) -> {
+            Slot normed = slot("final", config.hidden());
+            norm.add(scope, ownOfDraft("shared_head_norm", "output_norm"), in, normed);
+            return normed;
+        });
+    }
+
+    /** @param finalState adds the operations that take the place of the output norm */
+    void head(BiFunction<Scope, Slot, Slot> finalState) {
         if (isLast() && pooling != null) {
-            program.add(norm("output_norm", x, normed));
-            output = new PooledHead(program, weights, pooling).append(normed);
+            output = new PooledHead(program, weights, pooling).append(finalState.apply(this, x));
         } else if (isLast()) {
-            Slot picked = slot("picked", config.hidden());
-            Slot pickedNormed = slot("picked normed", config.hidden());
+            if (layout.hasDraftBlock()) {
+                program.finalStates(join("final states", finalState.apply(this, x), ids()));
+            }
+            var head = new Scope(this, "", true);
+            Slot picked = slot("picked", x.width());
+            head.add(new Op.SelectRows(x, picked));
+            Slot state = finalState.apply(head, picked);
             output = slot("logits", config.vocabulary());
-            String matrix = weights.has("output.weight") ? "output.weight" : "token_embd.weight";
-            program.addHead(new Op.SelectRows(x, picked))
-                    .addHead(norm("output_norm", picked, pickedNormed))
-                    .addHead(new Op.MatMul(
-                            weights.matrix(matrix, config.vocabulary(), config.hidden()),
-                            weights.optionalVector("output.bias", config.vocabulary()),
-                            pickedNormed,
-                            output));
+            head.add(new Op.MatMul(
+                    tokenMatrix(ownOfDraft("shared_head_head", has("output") ? "output" : "token_embd")),
+                    weights.optionalVector("output.bias", config.vocabulary()),
+                    state,
+                    output));
         }
     }
 
     /** The head of an encoder whose layers end with a norm, if the range ends with it. */
     void pool() {
-        if (isLast()) {
-            output = new PooledHead(program, weights, Objects.requireNonNull(pooling)).append(x);
-        }
+        head((_, in) -> in);
     }
 
     void scaleLogits(float factor) {
@@ -151,231 +269,17 @@ final class StageBlocks {
     }
 
     StageProgram build() {
-        return program.build(x, output, new CacheShape(range.count(), config.kvHeads(), config.headSize()));
-    }
-
-    private boolean isLast() {
-        return range.last() == config.layers() - 1;
-    }
-
-    private Slot slot(String name, int width) {
-        return slots.computeIfAbsent(name, key -> program.slot(key, width));
-    }
-
-    private Op norm(String name, Slot in, Slot out) {
-        float[] weight = weights.vector(name + ".weight", in.width());
-        return switch (norm) {
-            case RMS -> new Op.RmsNorm(in, weight, config.normEpsilon(), out);
-            case LAYER ->
-                new Op.LayerNorm(
-                        in, weight, weights.optionalVector(name + ".bias", in.width()), config.normEpsilon(), out);
-        };
-    }
-
-    /** The blocks of one layer. Tensor names are without {@code blk.<layer>.} and {@code .weight}. */
-    final class Layer {
-        private final int index;
-        private final Slot queries = slot("queries", config.heads() * config.headSize());
-        private final Slot keys = slot("keys", config.kvHeads() * config.headSize());
-        private final Slot values = slot("values", config.kvHeads() * config.headSize());
-        private final Slot attended = slot("attended", config.heads() * config.headSize());
-
-        /** What attention and the feed-forward block read. */
-        private Slot input = x;
-
-        private Layer(int index) {
-            this.index = index;
+        List<Slot> leaving = carriedInto(range.last() + 1);
+        if (!isLast() && leaving.size() > 1) {
+            output = join("row", leaving.toArray(Slot[]::new));
         }
-
-        /** Counts from 0 over the whole model. */
-        int index() {
-            return index;
+        CacheShape cache = layout.cache(range, CacheType.F32);
+        if (pooling != null
+                && !pooling.causal()
+                && !cache.equals(new CacheShape(range.count(), config.kvHeads(), config.headSize()))) {
+            throw new MalformedException(metadata.name("attention.causal")
+                    + " is false, which is not supported in this family; use another model");
         }
-
-        /** input = norm(x). A layer that never calls this reads x itself. */
-        void norm(String name) {
-            program.add(StageBlocks.this.norm(block(name), x, normed));
-            input = normed;
-        }
-
-        /** x = norm(x + delta). */
-        void addDeltaAndNorm(String name) {
-            program.add(new Op.Add(x, delta));
-            program.add(StageBlocks.this.norm(block(name), delta, x));
-        }
-
-        /** delta = norm(delta), RMS. */
-        void normDelta(String name) {
-            program.add(runs(delta, name, config.hidden()));
-        }
-
-        /** From input, by three matrices or by one with the rows of all three; with biases where the file has them. */
-        void project() {
-            if (!weights.has(block("attn_q.weight")) && weights.isExpected(block("attn_qkv.weight"))) {
-                fusedPart("attn_q", 0, queries);
-                fusedPart("attn_k", queries.width(), keys);
-                fusedPart("attn_v", queries.width() + keys.width(), values);
-            } else {
-                linear("attn_q", input, queries);
-                linear("attn_k", input, keys);
-                linear("attn_v", input, values);
-            }
-        }
-
-        /** Some files fuse the matrices and keep three biases. */
-        private void fusedPart(String name, int firstRow, Slot out) {
-            int all = queries.width() + keys.width() + values.width();
-            String fusedBias = block("attn_qkv.bias");
-            program.add(new Op.MatMul(
-                    weights.matrixRows(block("attn_qkv.weight"), all, input.width(), firstRow, out.width()),
-                    weights.isExpected(fusedBias)
-                            ? weights.vectorPart(fusedBias, all, firstRow, out.width())
-                            : weights.optionalVector(block(name + ".bias"), out.width()),
-                    input,
-                    out));
-        }
-
-        /** RMS norm over each head of queries and of keys. */
-        void normHeads() {
-            program.add(runs(queries, "attn_q_norm", config.headSize()));
-            program.add(runs(keys, "attn_k_norm", config.headSize()));
-        }
-
-        /** RMS norm over all queries, and over all keys, of a token. */
-        void normProjections() {
-            program.add(runs(queries, "attn_q_norm", queries.width()));
-            program.add(runs(keys, "attn_k_norm", keys.width()));
-        }
-
-        void rope(RopeTable table) {
-            program.add(new Op.Rope(queries, config.heads(), config.headSize(), table));
-            program.add(new Op.Rope(keys, config.kvHeads(), config.headSize(), table));
-        }
-
-        /** delta = output matrix times attention. In a model that is not causal, a window is centred on its token. */
-        void attend(Op.Scores scores) {
-            int cacheLayer = index - range.first();
-            program.add(new Op.Store(cacheLayer, keys, values));
-            if (pooling == null || pooling.causal()) {
-                program.add(new Op.Attention(cacheLayer, queries, config.heads(), scores, attended));
-            } else if (scores.softCap() == 0 && scores.sinks() == null) {
-                int reach = scores.window() == 0 ? Integer.MAX_VALUE : scores.window() / 2;
-                program.add(new Op.BidirectionalAttention(
-                        cacheLayer, queries, config.heads(), scores.scale(), reach, attended));
-            } else {
-                throw new MalformedException(
-                        config.architecture()
-                                + ".attention.causal is false, which is not supported with soft caps or sinks; use another model");
-            }
-            linear("attn_output", attended, delta);
-        }
-
-        /** One number per query head, for {@link Op.Scores}. */
-        float[] sinks() {
-            return weights.vector(block("attn_sinks.weight"), config.heads());
-        }
-
-        void scaleDelta(float factor) {
-            program.add(new Op.Scale(delta, factor));
-        }
-
-        /** x += delta. */
-        void addDelta() {
-            program.add(new Op.Add(delta, x));
-        }
-
-        /** delta = down(gating(gate(input), up(input))). */
-        void gated(Op.Gating gating) {
-            Slot gate = slot("gate", config.feedForward());
-            Slot up = slot("up", config.feedForward());
-            linear("ffn_gate", input, gate);
-            linear("ffn_up", input, up);
-            program.add(new Op.Gate(gate, up, gating));
-            linear("ffn_down", gate, delta);
-        }
-
-        /** As above, gate and up being the first and second half of one matrix's rows, ffn_up. */
-        void gatedFused(Op.Gating gating) {
-            Slot gate = slot("gate", config.feedForward());
-            Slot up = slot("up", config.feedForward());
-            rows("ffn_up", 2 * config.feedForward(), 0, input, gate);
-            rows("ffn_up", 2 * config.feedForward(), config.feedForward(), input, up);
-            program.add(new Op.Gate(gate, up, gating));
-            linear("ffn_down", gate, delta);
-        }
-
-        /** delta = down(gelu(up(input))). */
-        void gelu(Function<Slot, Op> gelu) {
-            Slot up = slot("up", config.feedForward());
-            linear("ffn_up", input, up);
-            program.add(gelu.apply(up));
-            linear("ffn_down", up, delta);
-        }
-
-        /** delta = the chosen experts' outputs; biases where the file has them. */
-        void experts(Op.Gating gating, boolean normalise) {
-            int experts = config.experts();
-            if (experts == 0) {
-                throw new MalformedException(
-                        config.architecture() + ".expert_count is 0, allowed 1.." + ModelConfig.MAX_EXPERTS);
-            }
-            program.add(new Op.Experts(
-                    input,
-                    new Op.Linear(
-                            weights.matrix(block("ffn_gate_inp.weight"), experts, config.hidden()),
-                            weights.optionalVector(block("ffn_gate_inp.bias"), experts)),
-                    stacked("ffn_gate_exps", config.feedForward(), config.hidden()),
-                    stacked("ffn_up_exps", config.feedForward(), config.hidden()),
-                    stacked("ffn_down_exps", config.hidden(), config.feedForward()),
-                    gating,
-                    experts,
-                    config.expertsUsed(),
-                    normalise,
-                    delta));
-        }
-
-        /** delta += sigmoid(one row times input) * a gated layer that every token goes through. */
-        void addSharedExpert(Op.Gating gating, int width) {
-            Slot gate = slot("shared gate", width);
-            Slot up = slot("shared up", width);
-            Slot share = slot("shared share", 1);
-            Slot out = slot("shared out", config.hidden());
-            linear("ffn_gate_shexp", input, gate);
-            linear("ffn_up_shexp", input, up);
-            program.add(new Op.Gate(gate, up, gating));
-            linear("ffn_down_shexp", gate, out);
-            linear("ffn_gate_inp_shexp", input, share);
-            program.add(new Op.AddGated(out, share, delta));
-        }
-
-        private void linear(String name, Slot in, Slot out) {
-            program.add(new Op.MatMul(
-                    weights.matrix(block(name + ".weight"), out.width(), in.width()),
-                    weights.optionalVector(block(name + ".bias"), out.width()),
-                    in,
-                    out));
-        }
-
-        private void rows(String name, int allRows, int firstRow, Slot in, Slot out) {
-            program.add(new Op.MatMul(
-                    weights.matrixRows(block(name + ".weight"), allRows, in.width(), firstRow, out.width()),
-                    null,
-                    in,
-                    out));
-        }
-
-        private Op.Linear stacked(String name, int rows, int columns) {
-            return new Op.Linear(
-                    weights.stackedMatrix(block(name + ".weight"), config.experts(), rows, columns),
-                    weights.optionalStackedVector(block(name + ".bias"), config.experts(), rows));
-        }
-
-        private Op runs(Slot slot, String name, int width) {
-            return new Op.RmsNormRuns(slot, weights.vector(block(name + ".weight"), width), config.normEpsilon());
-        }
-
-        private String block(String name) {
-            return "blk." + index + "." + name;
-        }
+        return program.build(input, output, cache);
     }
 }

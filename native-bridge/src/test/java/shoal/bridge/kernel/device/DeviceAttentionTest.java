@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
@@ -158,8 +159,15 @@ public class DeviceAttentionTest extends DeviceTesting {
                     var atOnce = KeyValuePages.allocate(from.shape(), 48, arena);
                     var pageByPage = KeyValuePages.allocate(from.shape(), 48, arena);
                     from.copyTo(atOnce);
-                    int[] table = {copied.page(0), copied.page(1), copied.page(2)};
-                    copied.pool().copy(table, pageByPage, false, 2);
+                    for (int part = 0; part < from.shape().layers(); part++) {
+                        copied.pool()
+                                .copy(
+                                        part,
+                                        copied.blocks(CachePart.Pool.PAGES, 0, 48),
+                                        pageByPage.layer(part),
+                                        false,
+                                        2);
+                    }
                     assertEquals(-1, atOnce.sealed().mismatch(pageByPage.sealed()), "two pages at a time");
                 }
                 var more = KeyValuePages.allocate(from.shape(), 61, arena);

@@ -1,0 +1,100 @@
+package shoal.bridge.kernel;
+
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** The pages that one sequence holds of one pool, by position. A sliding window leaves holes. */
+final class PageTable<B> {
+    private static final int PAGE = CacheShape.PAGE_POSITIONS;
+
+    private final BlockPool<B> pool;
+    private final long pageBytes;
+    private final List<@Nullable B> pages = new ArrayList<>();
+
+    /** @param pageBytes 0 makes a table that stays empty */
+    PageTable(BlockPool<B> pool, long pageBytes) {
+        this.pool = pool;
+        this.pageBytes = pageBytes;
+    }
+
+    B at(int position) {
+        return Objects.requireNonNull(pages.get(position / PAGE), "the page has left the window");
+    }
+
+    /** The pages of positions first..end-1. */
+    List<B> between(int first, int end) {
+        List<B> found = new ArrayList<>();
+        for (int position = first / PAGE * PAGE; pageBytes > 0 && position < end; position += PAGE) {
+            found.add(at(position));
+        }
+        return found;
+    }
+
+    /** How many more pages the pool must have for {@link #claim}. */
+    int missing(int first, int end) {
+        int missing = 0;
+        for (int i = first / PAGE; pageBytes > 0 && i * PAGE < end; i++) {
+            B page = i < pages.size() ? pages.get(i) : null;
+            missing += page == null || pool.isShared(page) ? 1 : 0;
+        }
+        return missing;
+    }
+
+    /** Makes the pages of positions first..end-1 writable. */
+    void claim(int first, int end) {
+        for (int i = first / PAGE; pageBytes > 0 && i * PAGE < end; i++) {
+            while (pages.size() <= i) {
+                pages.add(null);
+            }
+            B page = pages.get(i);
+            if (page == null) {
+                pages.set(i, pool.take());
+            } else if (pool.isShared(page)) {
+                pages.set(i, pool.copyOf(page));
+                pool.giveBack(page);
+            }
+        }
+    }
+
+    void truncate(int length) {
+        int count = Math.ceilDiv(length, PAGE);
+        while (pages.size() > count) {
+            release(pages.removeLast());
+        }
+    }
+
+    /** Frees the pages that lie wholly within positions first..end-1. */
+    void free(int first, int end) {
+        for (int i = Math.ceilDiv(first, PAGE); i < Math.min(pages.size(), end / PAGE); i++) {
+            release(pages.set(i, null));
+        }
+    }
+
+    /** Fills an empty table with another's first positions. A partly filled page is copied, because both will write it. */
+    void share(PageTable<B> other, int length) {
+        for (int i = 0; i < other.pages.size() && i * PAGE < length; i++) {
+            B page = other.pages.get(i);
+            if (page != null) {
+                page = i < length / PAGE ? pool.share(page) : pool.copyOf(page);
+            }
+            pages.add(page);
+        }
+    }
+
+    void copy(int part, int first, int end, MemorySegment host, boolean inwards) {
+        pool.copy(part, between(first, end), host, inwards);
+    }
+
+    long sizeBytes() {
+        return pages.stream().filter(Objects::nonNull).count() * pageBytes;
+    }
+
+    private void release(@Nullable B page) {
+        if (page != null) {
+            pool.giveBack(page);
+        }
+    }
+}

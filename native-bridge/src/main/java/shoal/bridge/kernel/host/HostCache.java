@@ -1,0 +1,47 @@
+package shoal.bridge.kernel.host;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheShape;
+
+/** The pools of one stage, and where each part lies in their blocks. */
+final class HostCache {
+    private final CacheShape shape;
+    private final List<HostPages> pools;
+    private final long[] offsets;
+
+    HostCache(CacheShape shape) {
+        this.shape = shape;
+        pools = Arrays.stream(CachePart.Pool.values())
+                .map(pool -> new HostPages(shape, pool))
+                .toList();
+        offsets = IntStream.range(0, shape.parts().size())
+                .mapToLong(shape::offset)
+                .toArray();
+    }
+
+    CacheShape shape() {
+        return shape;
+    }
+
+    HostPages pool(CachePart.Pool pool) {
+        return pools.get(pool.ordinal());
+    }
+
+    long offset(int part) {
+        return offsets[part];
+    }
+
+    /** One part of a state block. */
+    MemorySegment state(HostPages.Page block, int part) {
+        return block.memory()
+                .asSlice(offsets[part], (long) Float.BYTES * shape.part(part).size());
+    }
+
+    void close() {
+        pools.forEach(HostPages::close);
+    }
+}

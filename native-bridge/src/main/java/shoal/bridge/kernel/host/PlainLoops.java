@@ -1,0 +1,122 @@
+package shoal.bridge.kernel.host;
+
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.util.Arrays;
+import shoal.bridge.kernel.Exponential;
+import shoal.bridge.kernel.RowOp;
+import shoal.bridge.kernel.SumOrder;
+
+/** The defaults of {@link HostOperations}. They define the bits that faster kernels must give. */
+final class PlainLoops {
+    private static final ValueLayout.OfFloat FLOAT = ValueLayout.JAVA_FLOAT_UNALIGNED;
+
+    private PlainLoops() {}
+
+    static void apply(RowOp.Function function, float a, float b, float[] values, int from, int to) {
+        for (int i = from; i < to; i++) {
+            float x = values[i];
+            values[i] = switch (function) {
+                case LINEAR -> a * x + b;
+                case SIGMOID -> a / (1f + Exponential.exp(-x)) + b;
+                case SILU -> Exponential.silu(x);
+                case SOFTPLUS -> Exponential.softplus(x);
+                case EXP -> Exponential.exp(x);
+                case SQUARED_RELU -> x < 0 ? 0 : x * x;
+                case CLAMP -> Math.min(Math.max(x, a), b);
+                case SIGNED_ROOT -> Math.signum(x) * (float) Math.sqrt(Math.max(Math.abs(x), a));
+            };
+        }
+    }
+
+    /** Replaces values by the softmax of their scaled selves. A sink takes a share too; minus infinity takes none. */
+    static void softmax(float[] values, int at, int count, float scale, float sink) {
+        float max = sink;
+        for (int i = at; i < at + count; i++) {
+            values[i] *= scale;
+            max = Math.max(max, values[i]);
+        }
+        float sum = Exponential.exp(sink - max);
+        for (int i = at; i < at + count; i++) {
+            values[i] = Exponential.exp(values[i] - max);
+            sum += values[i];
+        }
+        for (int i = at; i < at + count; i++) {
+            values[i] /= sum;
+        }
+    }
+
+    /** Each row of the state gets an array of its own, because the JIT compiler vectorises only loops whose arrays share an index. */
+    static void recur(RecurrenceBlock block) {
+        int size = block.op().valueSize();
+        float[][] state = new float[block.op().keySize()][size];
+        for (int n = 0; n < state.length; n++) {
+            MemorySegment.copy(block.state(), FLOAT, (long) Float.BYTES * n * size, state[n], 0, size);
+        }
+        float[] update = new float[size];
+        float[] sum = new float[size];
+        for (int row = block.firstRow(); row < block.firstRow() + block.rows(); row++) {
+            int key = block.keyAt(row);
+            int head = block.headAt(row);
+            float decay = block.decays()[head];
+            Arrays.fill(sum, 0f);
+            for (int n = 0; block.op().deltaRule() && n < state.length; n++) {
+                addScaled(block.keys()[key + n], state[n], sum);
+            }
+            for (int c = 0; c < size; c++) {
+                update[c] = block.strengths()[head] * (block.values()[head * size + c] - decay * sum[c]);
+            }
+            Arrays.fill(sum, 0f);
+            for (int n = 0; n < state.length; n++) {
+                step(state[n], decay, block.keys()[key + n], update, block.queries()[key + n], sum);
+            }
+            System.arraycopy(sum, 0, block.out(), head * size, size);
+        }
+        for (int n = 0; n < state.length; n++) {
+            MemorySegment.copy(state[n], 0, block.state(), FLOAT, (long) Float.BYTES * n * size, size);
+        }
+    }
+
+    private static void step(float[] state, float decay, float key, float[] update, float query, float[] sum) {
+        for (int c = 0; c < state.length; c++) {
+            state[c] = Math.fma(key, update[c], state[c] * decay);
+            sum[c] = Math.fma(query, state[c], sum[c]);
+        }
+    }
+
+    private static void addScaled(float factor, float[] term, float[] sum) {
+        for (int c = 0; c < sum.length; c++) {
+            sum[c] = Math.fma(factor, term[c], sum[c]);
+        }
+    }
+
+    static void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
+        float[] key = new float[size];
+        float[] lanes = new float[SumOrder.LANES];
+        for (int row = 0; row < rows.count(); row++) {
+            rows.read(row, column, key);
+            for (int head = 0; head < heads; head++) {
+                Arrays.fill(lanes, 0f);
+                for (int c = 0; c < size; c++) {
+                    int lane = c % SumOrder.LANES;
+                    lanes[lane] = Math.fma(key[c], queries[at + head * size + c], lanes[lane]);
+                }
+                scores[head * rows.count() + row] = SumOrder.tree(lanes, 0);
+            }
+        }
+    }
+
+    static void sumRows(CachedRows rows, int column, int size, float[] shares, int heads, float[] out, int at) {
+        float[] value = new float[size];
+        float[][] sums = new float[heads][size];
+        for (int row = 0; row < rows.count(); row++) {
+            rows.read(row, column, value);
+            for (int head = 0; head < heads; head++) {
+                addScaled(shares[head * rows.count() + row], value, sums[head]);
+            }
+        }
+        for (int head = 0; head < heads; head++) {
+            System.arraycopy(sums[head], 0, out, at + head * size, size);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+package shoal.bridge.kernel.host;
+
+import java.util.Arrays;
+import shoal.bridge.kernel.CacheOp;
+import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.Slot;
+
+/** Latent and sparse attention, whose cache has {@link CachePart.Kind#ROWS}. */
+final class RowAttention {
+    /** So many heads read a row while it is in the cache. The number bounds the scores that a thread holds. */
+    private static final int HEADS_TOGETHER = 32;
+
+    private final ThreadLocal<Scratch> scratch;
+    private final CacheShape shape;
+    private final HostSlots slots;
+    private final HostOperations operations;
+    private final ComputePool pool;
+
+    RowAttention(CacheShape shape, HostSlots slots, HostOperations operations, ComputePool pool) {
+        this.shape = shape;
+        this.slots = slots;
+        this.operations = operations;
+        this.pool = pool;
+        scratch = ThreadLocal.withInitial(() -> new Scratch(shape.type()));
+    }
+
+    /** What one thread needs for a token. */
+    private static final class Scratch {
+        private final CachedRows seen;
+        private float[] scores = new float[0];
+
+        Scratch(CacheType type) {
+            seen = new CachedRows(type != CacheType.F32);
+        }
+
+        /** Adds rows first..end-1 of a part. */
+        void see(HostSequence sequence, int part, int first, int end) {
+            int ratio = sequence.shape().part(part).ratio();
+            for (int row = first; row < end; row++) {
+                int position = (row + 1) * ratio - 1;
+                seen.add(sequence.page(part, position), sequence.rowOffset(part, position));
+            }
+        }
+
+        float[] scores(int heads) {
+            int size = Math.multiplyExact(heads, seen.count());
+            if (scores.length < size) {
+                scores = new float[size + size / 4];
+            }
+            return scores;
+        }
+    }
+
+    void store(CacheOp.StoreRows op, BatchRows rows) {
+        int ratio = shape.part(op.part()).ratio();
+        for (int t = 0; t < rows.count(); t++) {
+            if ((rows.position(t) + 1) % ratio == 0) {
+                rows.sequence(t)
+                        .storeRow(
+                                op.part(),
+                                rows.position(t),
+                                slots.read(op.rows()),
+                                t * op.rows().width());
+            }
+        }
+    }
+
+    void select(CacheOp.SelectBlocks op, BatchRows rows) {
+        float[] out = slots.overwrite(op.out(), rows.count());
+        int wanted = op.out().width();
+        pool.run(rows.count(), t -> {
+            int blocks = (rows.position(t) + 1) / shape.part(op.part()).ratio();
+            for (int i = 0; i < wanted; i++) {
+                out[t * wanted + i] = i;
+            }
+            if (blocks > wanted) {
+                keepBest(scoreBlocks(op, rows.sequence(t), t, blocks), wanted, out, t * wanted);
+            }
+        });
+    }
+
+    private float[] scoreBlocks(CacheOp.SelectBlocks op, HostSequence sequence, int row, int blocks) {
+        int size = shape.part(op.part()).size();
+        int heads = op.queries().width() / size;
+        Slot weights = op.headWeights();
+        Scratch own = scratch.get();
+        own.seen.clear();
+        own.see(sequence, op.part(), 0, blocks);
+        float[] products = own.scores(heads);
+        operations.scoreRows(own.seen, 0, size, slots.read(op.queries()), row * heads * size, heads, products);
+        float[] scores = new float[blocks];
+        for (int head = 0; head < heads; head++) {
+            float weight = weights == null ? 1f : slots.read(weights)[row * heads + head];
+            for (int block = 0; block < blocks; block++) {
+                scores[block] = Math.fma(weight, Math.max(products[head * blocks + block], 0f), scores[block]);
+            }
+        }
+        return scores;
+    }
+
+    private static void keepBest(float[] scores, int wanted, float[] out, int at) {
+        float[] sorted = scores.clone();
+        Arrays.sort(sorted);
+        float least = sorted[sorted.length - wanted];
+        int ties = 0;
+        for (int i = sorted.length - wanted; i < sorted.length && Float.compare(sorted[i], least) == 0; i++) {
+            ties++;
+        }
+        for (int block = 0, next = at; block < scores.length; block++) {
+            int order = Float.compare(scores[block], least);
+            if (order > 0 || (order == 0 && ties-- > 0)) {
+                out[next++] = block;
+            }
+        }
+    }
+
+    void attend(CacheOp.AttendRows op, BatchRows rows) {
+        float[] out = slots.overwrite(op.out(), rows.count());
+        int group = op.heads() / op.kvHeads();
+        int tasks = rows.count() * op.kvHeads();
+        int together = Math.min(HEADS_TOGETHER, Math.ceilDiv(group, Math.ceilDiv(pool.threads(), tasks)));
+        int cuts = Math.ceilDiv(group, together);
+        pool.run(tasks * cuts, i -> {
+            int first = i % cuts * together;
+            int kvHead = i / cuts % op.kvHeads();
+            attend(op, rows, i / cuts / op.kvHeads(), kvHead * group + first, Math.min(together, group - first), out);
+        });
+    }
+
+    private void attend(CacheOp.AttendRows op, BatchRows rows, int row, int firstHead, int heads, float[] out) {
+        int keySize = op.queries().width() / op.heads();
+        int valueSize = op.out().width() / op.heads();
+        int kvHead = firstHead / (op.heads() / op.kvHeads());
+        int query = row * op.heads() + firstHead;
+        Scratch own = scratch.get();
+        findRows(op, rows, row, own);
+        int count = own.seen.count();
+        float[] scores = own.scores(heads);
+        float[] sinks = op.scores().sinks();
+        operations.scoreRows(
+                own.seen, kvHead * keySize, keySize, slots.read(op.queries()), query * keySize, heads, scores);
+        for (int head = 0; head < heads; head++) {
+            PlainLoops.softmax(
+                    scores,
+                    head * count,
+                    count,
+                    op.scores().scale(),
+                    sinks == null ? Float.NEGATIVE_INFINITY : sinks[firstHead + head]);
+        }
+        operations.sumRows(
+                own.seen, op.valuesAt() + kvHead * valueSize, valueSize, scores, heads, out, query * valueSize);
+    }
+
+    private void findRows(CacheOp.AttendRows op, BatchRows rows, int row, Scratch own) {
+        HostSequence sequence = rows.sequence(row);
+        int end = rows.position(row) + 1;
+        int first = op.scores().first(end - 1);
+        own.seen.clear();
+        CacheOp.Blocks blocks = op.blocks();
+        if (blocks != null) {
+            Slot selected = blocks.selected();
+            int finished = end / blocks.ratio();
+            int each = blocks.part() == op.part() ? blocks.ratio() : 1;
+            for (int i = 0; i < finished && (selected == null || i < selected.width()); i++) {
+                int block = selected == null ? i : (int) slots.read(selected)[row * selected.width() + i];
+                own.see(sequence, blocks.part(), block * each, (block + 1) * each);
+            }
+            first = blocks.part() == op.part() ? finished * each : first;
+        }
+        own.see(sequence, op.part(), first, end);
+    }
+}

@@ -1,0 +1,71 @@
+package shoal.bridge.model.arch;
+
+import static shoal.bridge.model.ModelLayout.Builder.ATTENTION;
+
+import java.util.List;
+import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.Routing;
+import shoal.bridge.kernel.Slot;
+import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.model.Architecture;
+import shoal.bridge.model.MetadataKeys;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
+import shoal.bridge.model.Weights;
+import shoal.codec.base.LayerRange;
+
+/** LFM2, dense or with experts: most layers have a short gated convolution in place of attention. */
+record Lfm2Architecture(String name) implements Architecture {
+    private static final String CONVOLUTION = "shortconv.conv";
+
+    @Override
+    public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        var layout = new ModelLayout.Builder(config);
+        long taps = keys.bounded("shortconv.l_cache", null, 2, RecurrentBlock.MAX_TAPS);
+        for (int layer = 0; layer < config.layers(); layer++) {
+            int heads = LayerKinds.kvHeads(config, keys, layer);
+            if (heads == 0) {
+                layout.keep(CONVOLUTION, CachePart.state(layer, (taps - 1) * config.hidden()));
+            } else {
+                layout.keep(
+                        ATTENTION,
+                        CachePart.keysAndValues(layer, heads, config.headSize(), LayerKinds.window(keys, 0)));
+            }
+        }
+        return layout.build();
+    }
+
+    @Override
+    public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
+        var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
+        RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
+        stage.embed();
+        int hidden = config.hidden();
+        for (Layer layer : stage.layers()) {
+            layer.norm("attn_norm");
+            if (LayerKinds.kvHeads(config, stage.metadata, layer.index()) == 0) {
+                List<Slot> thirds = layer.fused("shortconv.in_proj", layer.input(), hidden, hidden, hidden);
+                Slot mixed = layer.convolve(CONVOLUTION, layer.multiply(thirds.getLast(), thirds.getFirst()), 1);
+                layer.linear("shortconv.out_proj", layer.multiply(mixed, thirds.get(1)), layer.delta);
+            } else {
+                int window = layer.useOwnHeads().window();
+                layer.project();
+                layer.normHeads();
+                layer.rope(rope);
+                layer.attend(new Op.Scores(StageBlocks.usualScale(config), window, 0, null));
+            }
+            layer.addDelta();
+            layer.norm("ffn_norm");
+            if (config.experts() == 0) {
+                layer.gated(Op.Gating.SILU);
+            } else {
+                Experts.afterDenseLayers(layer, Routing.Score.SIGMOID, true);
+            }
+            layer.addDelta();
+        }
+        stage.head((head, x) -> head.normed(head.has("output_norm") ? "output_norm" : "token_embd_norm", x));
+        return stage.build();
+    }
+}

@@ -1,0 +1,228 @@
+package shoal.bridge.model.arch;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.ProductOp;
+import shoal.bridge.kernel.RowOp;
+import shoal.bridge.kernel.Slot;
+import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.model.MetadataKeys;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.Weights;
+
+/**
+ * Adds operations to a program, with tensors whose names have one prefix and lack {@code .weight}. A result goes to the slot that is
+ * named after its tensor or purpose, and all layers share that slot.
+ */
+class Scope {
+    final ModelConfig config;
+    final Weights weights;
+    final MetadataKeys metadata;
+    private final StageProgram.Builder program;
+    private final Map<String, Slot> slots;
+    private final String prefix;
+    private final boolean head;
+
+    Scope(ModelConfig config, Weights weights, StageProgram.Builder program) {
+        this(config, weights, program, new HashMap<>(), "", false);
+    }
+
+    /** @param head whether its operations go to the program's head */
+    Scope(Scope outer, String prefix, boolean head) {
+        this(outer.config, outer.weights, outer.program, outer.slots, prefix, head);
+    }
+
+    private Scope(
+            ModelConfig config,
+            Weights weights,
+            StageProgram.Builder program,
+            Map<String, Slot> slots,
+            String prefix,
+            boolean head) {
+        this.config = config;
+        this.weights = weights;
+        this.program = program;
+        this.slots = slots;
+        this.prefix = prefix;
+        this.head = head;
+        metadata = MetadataKeys.of(weights.header());
+    }
+
+    final String tensor(String name) {
+        return prefix + name;
+    }
+
+    final boolean has(String name) {
+        return weights.has(tensor(name + ".weight"));
+    }
+
+    final float[] vector(String name, int size) {
+        return weights.vector(tensor(name + ".weight"), size);
+    }
+
+    final Slot slot(String name, int width) {
+        return slots.computeIfAbsent(name + "/" + width, _ -> program.slot(name, width));
+    }
+
+    final void add(Op op) {
+        if (head) {
+            program.addHead(op);
+        } else {
+            program.add(op);
+        }
+    }
+
+    /** Multiplies by a matrix, and adds its bias if the file has one. */
+    final Slot linear(String name, Slot in, Slot out) {
+        add(new Op.MatMul(
+                weights.matrix(tensor(name + ".weight"), out.width(), in.width()),
+                weights.optionalVector(tensor(name + ".bias"), out.width()),
+                in,
+                out));
+        return out;
+    }
+
+    final Slot linear(String name, Slot in, int width) {
+        return linear(name, in, slot(name, width));
+    }
+
+    /** Multiplies by a matrix whose rows are those of several, and returns the result of each. */
+    final List<Slot> fused(String name, Slot in, int... widths) {
+        List<Slot> outs = new ArrayList<>();
+        int all = IntStream.of(widths).sum();
+        int first = 0;
+        for (int width : widths) {
+            outs.add(slot(name + " " + outs.size(), width));
+            add(new Op.MatMul(
+                    weights.matrixRows(tensor(name + ".weight"), all, in.width(), first, width),
+                    null,
+                    in,
+                    outs.getLast()));
+            first += width;
+        }
+        return outs;
+    }
+
+    /** Multiplies by two matrices, which a file may have fused. */
+    final List<Slot> pair(String both, Slot in, String first, int firstWidth, String second, int secondWidth) {
+        return has(both)
+                ? fused(both, in, firstWidth, secondWidth)
+                : List.of(linear(first, in, firstWidth), linear(second, in, secondWidth));
+    }
+
+    /** Multiplies each head by its own matrix of so many rows. */
+    final Slot perHead(String name, Slot in, int heads, int rows) {
+        Slot out = slot(name, heads * rows);
+        add(new ProductOp.PerHead(
+                weights.matrixOfHeads(tensor(name + ".weight"), heads, rows, in.width() / heads), in, out));
+        return out;
+    }
+
+    /** RMS norm into another slot. */
+    final Slot normed(String name, Slot in) {
+        Slot out = slot(name, in.width());
+        add(new Op.RmsNorm(in, vector(name, in.width()), config.normEpsilon(), out));
+        return out;
+    }
+
+    /** RMS norm of each run in place, all with the same weights. */
+    final Slot normRuns(String name, Slot values, int size) {
+        add(new Op.RmsNormRuns(values, vector(name, size), config.normEpsilon()));
+        return values;
+    }
+
+    /** As above, without weights. */
+    final Slot normRuns(Slot values, int size) {
+        add(new Op.RmsNormRuns(values, filled(size, 1), config.normEpsilon()));
+        return values;
+    }
+
+    /** As above, each run with weights of its own. */
+    final Slot normGroups(String name, Slot values, int size) {
+        normRuns(values, size);
+        add(new RowOp.Affine(
+                values, weights.table(tensor(name + ".weight"), values.width() / size, size, false), null));
+        return values;
+    }
+
+    final Slot gather(String purpose, int runs, RowOp.Columns... sources) {
+        Slot out = slot(
+                purpose,
+                runs * Arrays.stream(sources).mapToInt(RowOp.Columns::width).sum());
+        add(new RowOp.Gather(List.of(sources), runs, out));
+        return out;
+    }
+
+    /** Copies slots side by side. */
+    final Slot join(String purpose, Slot... parts) {
+        return gather(purpose, 1, Arrays.stream(parts).map(RowOp.Columns::all).toArray(RowOp.Columns[]::new));
+    }
+
+    final Slot columns(String purpose, Slot in, int first, int width) {
+        return gather(purpose, 1, ofHeads(in, 1, first, width));
+    }
+
+    /** The same columns of each head. */
+    static RowOp.Columns ofHeads(Slot in, int heads, int first, int width) {
+        return new RowOp.Columns(in, first, in.width() / heads, width);
+    }
+
+    final Slot apply(Slot values, RowOp.Function function, float a, float b) {
+        add(new RowOp.Apply(values, function, a, b));
+        return values;
+    }
+
+    final Slot apply(Slot values, RowOp.Function function) {
+        return apply(values, function, 1, 0);
+    }
+
+    final Slot scale(Slot values, double factor) {
+        add(new Op.Scale(values, (float) factor));
+        return values;
+    }
+
+    final Slot multiply(Slot values, Slot factors) {
+        add(new RowOp.Multiply(factors, values));
+        return values;
+    }
+
+    final Slot addTo(Slot sum, Slot term) {
+        add(new Op.Add(term, sum));
+        return sum;
+    }
+
+    final Slot gate(Slot gate, Slot up, Op.Gating gating) {
+        add(new Op.Gate(gate, up, gating));
+        return gate;
+    }
+
+    /** The dot products of so many runs. It overwrites the first factor. */
+    final Slot dots(Slot values, Slot others, int runs) {
+        Slot out = slot("dots", runs);
+        add(new RowOp.SumRuns(multiply(values, others), out));
+        return out;
+    }
+
+    /** Mixes residual streams, as {@link RowOp.MixStreams}. */
+    final Slot mix(String purpose, Slot in, Slot shares) {
+        Slot out = slot(purpose, shares.width() / (in.width() / config.hidden()) * config.hidden());
+        add(new RowOp.MixStreams(in, shares, config.hidden(), out));
+        return out;
+    }
+
+    final Slot meanOfStreams(Slot in) {
+        int count = in.width() / config.hidden();
+        return mix("mean", in, apply(columns("equal shares", in, 0, count), RowOp.Function.LINEAR, 0, 1f / count));
+    }
+
+    static float[] filled(int size, double value) {
+        float[] values = new float[size];
+        Arrays.fill(values, (float) value);
+        return values;
+    }
+}
