@@ -5,12 +5,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
-import shoal.codec.base.MalformedException;
 
 /**
  * Byte pairs as GPT-2 has them: a text is cut into words ({@link PreTokenizer}), a word into bytes, each written as one printable
@@ -34,37 +32,18 @@ final class BpeTokenizer implements FragmentTokenizer {
 
     private final Vocabulary vocabulary;
     private final PreTokenizer words;
-    /** Pieces by number: below the vocabulary's size its tokens, above it what only merges speak of. */
-    private final Map<String, Integer> extraPieces = new HashMap<>();
-
     private final int[] pieceOfByte = new int[256];
-    private final MergeTable merges;
+    private final Merges merges;
     /** SmolLM2 has no token for some bytes. tokenizer.json merges across them; llama.cpp drops them after merging. */
     private final boolean dropsUnknownBytesFirst;
 
     BpeTokenizer(Vocabulary vocabulary, PreTokenizer words, String[] mergeLines) {
         this.vocabulary = vocabulary;
         this.words = words;
-        Arrays.setAll(pieceOfByte, value -> piece(String.valueOf(CHARACTER_OF_BYTE[value])));
+        merges = new Merges(vocabulary, mergeLines);
+        Arrays.setAll(pieceOfByte, value -> merges.piece(String.valueOf(CHARACTER_OF_BYTE[value])));
         dropsUnknownBytesFirst =
                 vocabulary.hasRules() && Arrays.stream(pieceOfByte).anyMatch(piece -> piece >= vocabulary.size());
-        merges = new MergeTable(mergeLines.length);
-        for (int rank = 0; rank < mergeLines.length; rank++) {
-            String line = mergeLines[rank];
-            int space = line.indexOf(' ', 1);
-            if (space < 0) {
-                throw new MalformedException("tokenizer.ggml.merges has no space between two pieces in line " + rank
-                        + ", which is '" + line + "'");
-            }
-            String left = line.substring(0, space);
-            String right = line.substring(space + 1);
-            merges.add(piece(left), piece(right), rank, piece(left + right));
-        }
-    }
-
-    private int piece(String text) {
-        Integer id = vocabulary.id(text);
-        return id != null ? id : extraPieces.computeIfAbsent(text, _ -> vocabulary.size() + extraPieces.size());
     }
 
     @Override
@@ -97,38 +76,8 @@ final class BpeTokenizer implements FragmentTokenizer {
         byte[] bytes = dropsUnknownBytesFirst ? knownBytes(word) : word;
         int count = bytes.length;
         int[] pieces = new int[count];
-        int[] previous = new int[count];
-        int[] next = new int[count];
-        for (int i = 0; i < count; i++) {
-            pieces[i] = pieceOfByte[bytes[i] & 0xff];
-            previous[i] = i - 1;
-            next[i] = i + 1 < count ? i + 1 : -1;
-        }
-        // rank above, place of the left piece below: the least is the next to join; stale if the rank has changed
-        // meanwhile
-        PriorityQueue<Long> pairs = new PriorityQueue<>();
-        for (int i = 0; i + 1 < count; i++) {
-            offer(pairs, pieces, i, i + 1);
-        }
-        for (Long pair = pairs.poll(); pair != null; pair = pairs.poll()) {
-            int left = (int) (long) pair;
-            int right = next[left];
-            if (pieces[left] < 0 || right < 0) {
-                continue;
-            }
-            int slot = merges.find(pieces[left], pieces[right]);
-            if (slot < 0 || merges.rank(slot) != (int) (pair >>> 32)) {
-                continue;
-            }
-            pieces[left] = merges.joined(slot);
-            pieces[right] = -1;
-            next[left] = next[right];
-            if (next[left] >= 0) {
-                previous[next[left]] = left;
-            }
-            offer(pairs, pieces, previous[left], left);
-            offer(pairs, pieces, left, next[left]);
-        }
+        Arrays.setAll(pieces, i -> pieceOfByte[bytes[i] & 0xff]);
+        int[] next = merges.join(pieces);
         for (int i = count == 0 ? -1 : 0; i >= 0; i = next[i]) {
             if (pieces[i] < vocabulary.size() && !reserved.test(pieces[i])) {
                 ids.add(pieces[i]);
@@ -151,15 +100,6 @@ final class BpeTokenizer implements FragmentTokenizer {
             }
         }
         return Arrays.copyOf(known, count);
-    }
-
-    private void offer(PriorityQueue<Long> pairs, int[] pieces, int left, int right) {
-        if (left >= 0 && right >= 0) {
-            int slot = merges.find(pieces[left], pieces[right]);
-            if (slot >= 0) {
-                pairs.add((long) merges.rank(slot) << 32 | left);
-            }
-        }
     }
 
     private static String characters(byte[] bytes) {

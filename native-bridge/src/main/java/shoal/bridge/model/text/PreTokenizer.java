@@ -7,6 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import shoal.codec.base.MalformedException;
 
 /**
@@ -18,7 +20,25 @@ import shoal.codec.base.MalformedException;
  * @param wholeWords a word that is a token is taken as it is, whatever the merges say
  * @param addsBegin whether a begin token comes first where the file says nothing
  */
-record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegin) {
+record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegin, Alphabet alphabet) {
+    /** What the pieces of a vocabulary are written in. All but the first fall back to {@code <0xXX>} for unknown characters. */
+    enum Alphabet {
+        /** One printable character for each byte. */
+        BYTES,
+        /** Characters, with U+2581 for a space. */
+        MARKED_SPACES,
+        /** As above, and a run of line ends that is a token is taken whole. */
+        GEMMA,
+        /** Characters as they are. */
+        CHARACTERS
+    }
+
+    /** A match of this group is cut after each three digits, counted from its right end. A lookahead would take quadratic time. */
+    private static final String THOUSANDS = "(?<thousands>";
+
+    private static final String LINES = "[^\\n]+|\\n+";
+    private static final String HAN = "\\x{3400}-\\x{4DBF}\\x{4E00}-\\x{9FFF}\\x{F900}-\\x{FAFF}\\x{20000}-\\x{2A6DF}"
+            + "\\x{2A700}-\\x{2EBEF}\\x{2F800}-\\x{2FA1F}";
     private static final String SPACE = "\\p{IsWhite_Space}";
     private static final String TAIL = "|" + SPACE + "+(?!\\P{IsWhite_Space})|" + SPACE + "+";
     private static final String CONTRACTIONS = "(?:'[sS]|'[tT]|'[rR][eE]|'[vV][eE]|'[mM]|'[lL][lL]|'[dD])";
@@ -36,6 +56,10 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
             "[A-Za-zµÀ-ÖØ-öø-ƺƼ-ƿǄ-ʓʕ-ʯͰ-ͳͶͷͻ-ͽͿΆΈ-ΊΌΎ-ΡΣ-ϵϷ-ҁҊ-ԯԱ-ՖႠ-ჅᎠ-Ᏽᏸ-ᏽᲐ-ᲺᲽ-Ჿᴀ-ᴫᵫ-ᵷᵹ-ᶚḀ-ἕἘ-Ἕἠ-ὅὈ-"
                     + "Ὅὐ-ὗὙὛὝὟ-ώᾀ-ᾴᾶ-ᾼιῂ-ῄῆ-ῌῐ-ΐῖ-Ίῠ-Ῥῲ-ῴῶ-ῼℂℇℊ-ℓℕℙ-ℝℤΩℨK-ℭℯ-ℴℹℼ-ℿⅅ-ⅉⅎↃↄⰀ-ⱻⱾ-ⳤⳫ-ⳮⳲⳳꙀ-ꙭꚀ-ꚛꜢ-ꝯꝱ-ꞇꞋ"
                     + "-ꞎꭰ-ꮿﬀ-ﬆﬓ-ﬗＡ-Ｚａ-ｚ𐐀-𐑏𐒰-𐓓𐓘-𐓻𐲀-𐲲𐳀-𐳲𑢠-𑣟𞤀-𞥃]+";
+
+    private static final String DEEPSEEK_WORDS =
+            "[!\"#$%&'()*+,\\-./:;<=>?@\\[\\\\\\]^_`{|}~][A-Za-z]+|[^\\r\\n\\p{L}\\p{P}\\p{S}]?[\\p{L}\\p{M}]+"
+                    + "| ?[\\p{P}\\p{S}]+[\\r\\n]*|" + SPACE + "*[\\r\\n]+" + TAIL;
 
     private static final Map<String, PreTokenizer> BY_NAME = new TreeMap<>();
 
@@ -87,7 +111,7 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
                 "solar-open",
                 "grok-2");
         define(plain(cased("\\p{N}")), "kormo", "f2llmv2", "bailingmoe", "bailingmoe2", "llada-moe");
-        define(plain("[^\\n]+|\\n+", cased("\\p{N}")), "laguna");
+        define(plain(LINES, cased("\\p{N}")), "laguna");
         define(
                 plain(CONTRACTIONS + "|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|\\p{N}|" + OTHERS + "|" + SPACE + "*[\\r\\n]+"
                         + TAIL),
@@ -97,15 +121,7 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
                         + "\\p{L}\\p{M}\\p{N}]+[\\r\\n]*|" + SPACE + "*[\\r\\n]+" + TAIL),
                 "qwen35");
         define(plain("[\\r\\n]", SPACE + "?\\p{L}+", SPACE + "?\\p{P}+", "[一-龥ࠀ-一가-퟿]+", "\\p{N}"), "deepseek-coder");
-        define(
-                plain(
-                        "\\p{N}{1,3}",
-                        "[一-龥぀-ゟ゠-ヿ]+",
-                        "[!\"#$%&'()*+,\\-./:;<=>?@\\[\\\\\\]^_`{|}~][A-Za-z]+|[^\\r\\n\\p{L}\\p{P}\\p{S}]?[\\p{L}\\p{M}]+"
-                                + "| ?[\\p{P}\\p{S}]+[\\r\\n]*|" + SPACE + "*[\\r\\n]+" + TAIL),
-                "deepseek-v3",
-                "hunyuan-dense",
-                "joyai-llm");
+        define(plain("\\p{N}{1,3}", "[一-龥぀-ゟ゠-ヿ]+", DEEPSEEK_WORDS), "deepseek-v3", "hunyuan-dense", "joyai-llm");
         define(
                 plain(
                         "[\\r\\n]",
@@ -134,6 +150,47 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         define(plain("[\\p{P}$+<=>^~|]+", GPT2, "\\p{N}+", "[0-9][0-9][0-9]"), "default");
         define(plain(byCase(CONTRACTIONS + "?", "\\p{N}{1,3}")), "gpt-4o", "llama4", "kanana2", "minimax-m2", "talkie");
         define(new PreTokenizer(compiled(byCase("", "\\p{N}")), true, true), "tekken", "pixtral");
+        define(new PreTokenizer(compiled(LINES), false, true, Alphabet.GEMMA), "gemma4", "granite-embed-multi-311m");
+        define(new PreTokenizer(compiled(LINES), false, false, Alphabet.MARKED_SPACES), "sarvam-moe");
+        define(new PreTokenizer(compiled(SPACE + "+"), false, false, Alphabet.CHARACTERS), "whitespace");
+        define(plain("[" + HAN + "]+|" + anyCase("[\\p{L}&&[^" + HAN + "]]", "\\p{N}{1,3}", "")), "kimi-k2");
+        define(plain(THOUSANDS + "\\p{N}+)", anyCase("[\\p{L}\\p{M}]", "\\p{N}{1,3}", "/")), "tiny_aya", "cohere2moe");
+        define(plain("\\p{N}+", THOUSANDS + "[0-9]+)"), "superbpe");
+        String asianScripts = "[\\x{4E00}-\\x{9FFF}\\x{3400}-\\x{4DBF}\\x{8C48}-\\x{FAFF}\\x{3040}-\\x{309F}\\x{30A0}-"
+                + "\\x{30FF}\\x{FF65}-\\x{FF9F}\\x{2F00}-\\x{2FDF}\\x{0E40}-\\x{0E7F}\\x{0E80}-\\x{0EFF}"
+                + "\\x{1780}-\\x{17FF}\\x{1000}-\\x{109F}\\x{AA60}-\\x{AA7F}\\x{A9E0}-\\x{A9FF}\\x{AC00}-"
+                + "\\x{D7AF}\\x{1100}-\\x{11FF}]+";
+        define(plain(THOUSANDS + "\\p{N}+)", asianScripts, DEEPSEEK_WORDS), "afmoe");
+        String eachAsianScript = "[\\x{AC00}-\\x{D7A3}\\x{3131}-\\x{318E}]+|[\\x{FF01}\\x{2026}\\x{201C}\\x{201D}"
+                + "\\x{2018}\\x{2019}\\x{2014}\\x{FF1A}\\x{FF1B}\\x{FF0C}\\x{3001}-\\x{303F}\\x{FE30}-"
+                + "\\x{FE4F}]+|[\\x{3105}-\\x{312F}]+|[\\x{4E00}-\\x{9FA5}\\x{3040}-\\x{309F}\\x{30A0}-\\x{30FF}]+";
+        define(
+                new PreTokenizer(compiled(eachAsianScript, anyCase("[\\p{L}\\p{M}]", "\\p{N}", "/")), true, false),
+                "youtu");
+        String withMarks = byCase(CONTRACTIONS + "?", "\\p{N}{1,3}").replace("\\p{L}&&", "\\p{L}\\p{M}&&");
+        define(new PreTokenizer(compiled(withMarks), true, false), "granite-embed-multi-97m");
+        String powersOfTwo = Stream.of("512", "256", "128", "64", "32", "16", "8", "4", "1,2")
+                .map(count -> SPACE + "{" + count + "}(?!\\P{IsWhite_Space})")
+                .collect(Collectors.joining("|", "|", "|" + SPACE));
+        define(
+                plain(threeDigits
+                        .replace(TAIL, powersOfTwo)
+                        .replace(SPACE + "*", "(?<![" + SPACE + "&&[^\\r\\n]])" + SPACE + "*")),
+                "jais-2");
+        define(
+                plain(CONTRACTIONS + "|[^\\r\\n\\p{L}\\p{N}]?\\p{L}(?:[\\p{L}\\p{M}]| \\p{L})*+|\\p{N}|" + OTHERS
+                        + "[\\r\\n/]?|" + SPACE + "*[\\r\\n]" + TAIL),
+                "exaone-moe");
+    }
+
+    PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegin) {
+        this(patterns, wholeWords, addsBegin, Alphabet.BYTES);
+    }
+
+    /** The publishers' patterns cut where the case changes. llama.cpp does not, and its tokens are the reference. */
+    private static String anyCase(String letter, String digits, String afterSigns) {
+        return "[^\\r\\n\\p{L}\\p{N}]?" + letter + "+" + CONTRACTIONS + "?|" + digits + "|" + OTHERS + "[\\r\\n"
+                + afterSigns + "]*|" + SPACE + "*[\\r\\n]+" + TAIL;
     }
 
     private static String cased(String digits) {
@@ -179,18 +236,23 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
                         .replace(SMALL, "[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]"))
                 .map(Pattern::compile)
                 .toList();
-        return new PreTokenizer(exact, ignoreMerges, addsBegin);
+        return new PreTokenizer(exact, ignoreMerges, addsBegin, alphabet);
     }
 
     /** The words of the text in order; joined they are the text. */
     List<String> split(String text) {
         List<String> words = text.isEmpty() ? List.of() : List.of(text);
         for (Pattern pattern : patterns) {
+            boolean thousands = pattern.pattern().startsWith(THOUSANDS);
             List<String> finer = new ArrayList<>();
             for (String word : words) {
                 Matcher matcher = pattern.matcher(word);
                 int from = 0;
                 while (matcher.find()) {
+                    if (thousands) {
+                        from = cutThousands(word, from, matcher, finer);
+                        continue;
+                    }
                     if (matcher.start() > from) {
                         finer.add(word.substring(from, matcher.start()));
                     }
@@ -206,5 +268,19 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
             words = finer;
         }
         return words;
+    }
+
+    /** Returns the end of the digits. As in llama.cpp, the text before them stays with the first group. */
+    private static int cutThousands(String word, int from, Matcher digits, List<String> out) {
+        int start = from;
+        int end = digits.start();
+        for (int left = word.codePointCount(end, digits.end()) - 1; left >= 0; left--) {
+            end = word.offsetByCodePoints(end, 1);
+            if (left % 3 == 0) {
+                out.add(word.substring(start, end));
+                start = end;
+            }
+        }
+        return end;
     }
 }

@@ -27,6 +27,7 @@ final class Vocabulary {
     /** Tokens by whose text llama.cpp knows an end of generation, beside those that the metadata names. */
     private static final Set<String> END_TEXTS = Set.of(
             "<|eot_id|>",
+            "<|eot|>",
             "<|im_end|>",
             "<|end|>",
             "<|return|>",
@@ -99,6 +100,7 @@ final class Vocabulary {
      */
     record Defaults(int begin, int end, int unknown, int separator, boolean addsBegin, boolean addsSpacePrefix) {
         static final Defaults SENTENCE_PIECE = new Defaults(1, 2, 0, -1, true, true);
+        static final Defaults GEMMA4 = new Defaults(-1, -1, -1, -1, true, false);
         static final Defaults WORD_PIECE = new Defaults(101, -1, 100, 102, true, false);
 
         /** @param addsBegin as the pre-tokenizer has it */
@@ -135,7 +137,9 @@ final class Vocabulary {
         endOfText = id(header, "eos", defaults.end);
         unknown = id(header, "unknown", defaults.unknown);
         separator = id(header, "seperator", defaults.separator); // llama.cpp's spelling
-        addsBegin = header.booleanValue("tokenizer.ggml.add_bos_token", defaults.addsBegin);
+        // The first files of Gemma 4 wrongly ask for no begin token.
+        addsBegin = defaults.equals(Defaults.GEMMA4)
+                || header.booleanValue("tokenizer.ggml.add_bos_token", defaults.addsBegin);
         addsEnd = header.booleanValue("tokenizer.ggml.add_eos_token", false);
         // A segmenter adds the prefix itself.
         addsSpacePrefix =
@@ -189,8 +193,9 @@ final class Vocabulary {
      * byte-pair token of that spelling does not count: word patterns cut the tag apart, so a model never learns to write the token.
      */
     private boolean isHtmlTag(int id, Defaults defaults) {
-        boolean ordinary =
-                kinds[id] == Kind.USER_DEFINED || kinds[id] == Kind.NORMAL && defaults.equals(Defaults.SENTENCE_PIECE);
+        boolean ordinary = kinds[id] == Kind.USER_DEFINED
+                || kinds[id] == Kind.NORMAL
+                        && List.of(Defaults.SENTENCE_PIECE, Defaults.GEMMA4).contains(defaults);
         boolean pairsWithBegin = beginOfText >= 0 && texts[beginOfText].equals("<s>");
         return texts[id].equals("</s>") && ordinary && !pairsWithBegin && !endOfGeneration.contains(id);
     }
