@@ -180,7 +180,7 @@ KERNEL void select_blocks(GLOBAL const int *batch, GLOBAL const uint *scores, GL
     SHARED int equal[WIDE_LANES];
     int lane = ITEM(0), blocks = (batch[GROUP(0)] + 1) / ratio, each = (blocks + WIDE_LANES - 1) / WIDE_LANES;
     int first = lane * each, end = first + each < blocks ? first + each : blocks;
-    int ties = wanted, ties_before = 0, next = 0;
+    int surplus = -wanted, ties_before = 0, next = 0;
     uint least = 0;
     scores += (wide)GROUP(0) * most;
     for (int bit = 31; bit >= 0; bit--) {
@@ -198,13 +198,14 @@ KERNEL void select_blocks(GLOBAL const int *batch, GLOBAL const uint *scores, GL
     }
     BARRIER;
     for (int other = 0; other < WIDE_LANES; other++) {
-        ties -= above[other];
+        surplus += above[other] + equal[other];
         next += other < lane ? above[other] : 0;
         ties_before += other < lane ? equal[other] : 0;
     }
-    next += ties_before < ties ? ties_before : ties;
+    surplus = surplus > 0 ? surplus : 0;
+    next += ties_before > surplus ? ties_before - surplus : 0;
     for (int block = first; block < end; block++) {
-        if (scores[block] > least || (scores[block] == least && ties_before++ < ties)) {
+        if (scores[block] > least || (scores[block] == least && ties_before++ >= surplus)) {
             out[(wide)GROUP(0) * wanted + next++] = (float)block;
         }
     }

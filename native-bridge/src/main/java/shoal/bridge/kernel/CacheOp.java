@@ -164,7 +164,7 @@ public sealed interface CacheOp extends Op.Described {
      * The indexer of sparse attention. A finished block scores the sum over heads of weight * max(query · its row, 0).
      *
      * @param headWeights (T, heads); null for ones
-     * @param out the best blocks in rising order, as many as it is wide or as there are; among equals the earlier ones
+     * @param out the best blocks in rising order, as many as it is wide or as there are; among equals the later ones
      */
     record SelectBlocks(int part, Slot queries, @Nullable Slot headWeights, Slot out) implements CacheOp {
         @Override

@@ -21,6 +21,8 @@ public interface Architecture {
 
     /** What its layers hand on and remember. In most families that is one vector, and keys and values. */
     default ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        // This refuses a list whose entries differ.
+        keys.bounded("attention.head_count_kv", config.kvHeads(), 1, config.heads());
         return new ModelLayout.Builder(config).attentionEverywhere().build();
     }
 

@@ -62,7 +62,7 @@ public record ModelConfig(
         MetadataKeys keys = MetadataKeys.of(header);
         int layers = TensorPlaces.layerCount(header);
         int hidden = keys.bounded("embedding_length", null, 1, MAX_HIDDEN);
-        int heads = keys.largest("attention.head_count", null, 1, MAX_HEADS);
+        int heads = keys.bounded("attention.head_count", null, 1, MAX_HEADS);
         int kvHeads = keys.largest("attention.head_count_kv", heads, 1, heads);
         if (heads % kvHeads != 0) {
             throw new MalformedException(keys.name("attention.head_count") + " is " + heads + ", no multiple of "

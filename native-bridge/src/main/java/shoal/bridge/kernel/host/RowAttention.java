@@ -107,10 +107,10 @@ final class RowAttention {
         for (int i = sorted.length - wanted; i < sorted.length && Float.compare(sorted[i], least) == 0; i++) {
             ties++;
         }
-        for (int block = 0, next = at; block < scores.length; block++) {
+        for (int block = scores.length - 1, next = at + wanted; block >= 0; block--) {
             int order = Float.compare(scores[block], least);
             if (order > 0 || (order == 0 && ties-- > 0)) {
-                out[next++] = block;
+                out[--next] = block;
             }
         }
     }

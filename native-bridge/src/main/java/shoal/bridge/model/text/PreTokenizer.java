@@ -36,6 +36,9 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
     /** A match of this group is cut after each three digits, counted from its right end. A lookahead would take quadratic time. */
     private static final String THOUSANDS = "(?<thousands>";
 
+    /** As above, but before each three digits. */
+    private static final String BEFORE_THOUSANDS = THOUSANDS + "(?<before>)";
+
     private static final String LINES = "[^\\n]+|\\n+";
     private static final String HAN = "\\x{3400}-\\x{4DBF}\\x{4E00}-\\x{9FFF}\\x{F900}-\\x{FAFF}\\x{20000}-\\x{2A6DF}"
             + "\\x{2A700}-\\x{2EBEF}\\x{2F800}-\\x{2FA1F}";
@@ -155,7 +158,7 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         define(new PreTokenizer(compiled(SPACE + "+"), false, false, Alphabet.CHARACTERS), "whitespace");
         define(plain("[" + HAN + "]+|" + anyCase("[\\p{L}&&[^" + HAN + "]]", "\\p{N}{1,3}", "")), "kimi-k2");
         define(plain(THOUSANDS + "\\p{N}+)", anyCase("[\\p{L}\\p{M}]", "\\p{N}{1,3}", "/")), "tiny_aya", "cohere2moe");
-        define(plain("\\p{N}+", THOUSANDS + "[0-9]+)"), "superbpe");
+        define(plain("\\p{N}+", BEFORE_THOUSANDS + "[0-9]+)"), "superbpe");
         String asianScripts = "[\\x{4E00}-\\x{9FFF}\\x{3400}-\\x{4DBF}\\x{8C48}-\\x{FAFF}\\x{3040}-\\x{309F}\\x{30A0}-"
                 + "\\x{30FF}\\x{FF65}-\\x{FF9F}\\x{2F00}-\\x{2FDF}\\x{0E40}-\\x{0E7F}\\x{0E80}-\\x{0EFF}"
                 + "\\x{1780}-\\x{17FF}\\x{1000}-\\x{109F}\\x{AA60}-\\x{AA7F}\\x{A9E0}-\\x{A9FF}\\x{AC00}-"
@@ -270,17 +273,20 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         return words;
     }
 
-    /** Returns the end of the digits. As in llama.cpp, the text before them stays with the first group. */
+    /** Returns the last cut. As in llama.cpp, the text beside the digits stays with them where no cut falls. */
     private static int cutThousands(String word, int from, Matcher digits, List<String> out) {
+        boolean before = digits.pattern().pattern().startsWith(BEFORE_THOUSANDS);
         int start = from;
-        int end = digits.start();
-        for (int left = word.codePointCount(end, digits.end()) - 1; left >= 0; left--) {
-            end = word.offsetByCodePoints(end, 1);
-            if (left % 3 == 0) {
-                out.add(word.substring(start, end));
-                start = end;
+        int at = digits.start();
+        for (int left = word.codePointCount(at, digits.end()); left > 0; left--) {
+            int next = word.offsetByCodePoints(at, 1);
+            int cut = before ? at : next;
+            if (left % 3 == (before ? 0 : 1) && cut > start) {
+                out.add(word.substring(start, cut));
+                start = cut;
             }
+            at = next;
         }
-        return end;
+        return start;
     }
 }

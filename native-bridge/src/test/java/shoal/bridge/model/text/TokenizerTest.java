@@ -85,10 +85,34 @@ class TokenizerTest {
                 "ggml-vocab-bert-bge.gguf"
             })
     void encodesTheReferences(String file) throws IOException {
-        Tokenizer tokenizer = tokenizer("testdata/vocab/" + file);
+        compareWithReferences("testdata/vocab/", file);
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "afmoe",
+                "cohere2moe",
+                "exaone-moe",
+                "gemma4",
+                "granite-embed-multi-311m",
+                "granite-embed-multi-97m",
+                "jais-2",
+                "kimi-k2",
+                "sarvam-moe",
+                "superbpe",
+                "tiny_aya",
+                "whitespace",
+                "youtu"
+            })
+    void encodesTheReferencesOfEachWordPattern(String name) throws IOException {
+        compareWithReferences("testdata/arch-2026/vocab/", "vocab-" + name + ".gguf");
+    }
+
+    private static void compareWithReferences(String folder, String file) throws IOException {
+        Tokenizer tokenizer = tokenizer(folder + file);
         int checked = 0;
-        for (JsonNode vocabulary :
-                SharedData.json("testdata/vocab/references.json").get("vocabs")) {
+        for (JsonNode vocabulary : SharedData.json(folder + "references.json").get("vocabs")) {
             if (!vocabulary.get("file").asString().equals(file)) {
                 continue;
             }
@@ -105,10 +129,13 @@ class TokenizerTest {
                 for (int id : plain) {
                     pieces.writeBytes(tokenizer.bytes(id, true));
                 }
-                assertEquals(
-                        expected.get("pieces_plain_hex").asString(),
-                        HexFormat.of().formatHex(pieces.toByteArray()),
-                        text);
+                // llama.cpp decodes this vocabulary as if it were written in bytes, which garbles all but ASCII.
+                if (!file.contains("whitespace") || text.chars().allMatch(c -> c < 128)) {
+                    assertEquals(
+                            expected.get("pieces_plain_hex").asString(),
+                            HexFormat.of().formatHex(pieces.toByteArray()),
+                            text);
+                }
                 checked++;
             }
         }
