@@ -360,4 +360,5 @@ def main():
     write("versions.json", {m.__name__: m.__version__ for m in [torch, transformers, tokenizers, sentencepiece]})
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -2,7 +2,6 @@ package shoal.bridge.convert;
 
 import java.io.IOException;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.SequencedMap;
@@ -10,7 +9,6 @@ import java.util.stream.Collectors;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.arch.CheckpointFamily;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
@@ -40,30 +38,13 @@ record CheckpointConfig(
         requireUnquantised(text);
         requirePlainLayers(family, text);
 
-        var metadata = new LinkedHashMap<String, MetadataValue>();
-        metadata.put("general.architecture", new MetadataValue.Text(family.architecture()));
-        metadata.put("general.type", new MetadataValue.Text("model"));
-        var keys = new ArchitectureKeys(family.architecture(), metadata);
-        int layers = text.get("num_hidden_layers").integer(1, LayerRange.MAX_LAYERS);
-        int hidden = text.get("hidden_size").integer(1, ModelConfig.MAX_HIDDEN);
-        int heads = text.get("num_attention_heads").integer(1, ModelConfig.MAX_HEADS);
-        int kvHeads = text.get("num_key_value_heads").integer(1, heads, heads);
-        if (heads % kvHeads != 0) {
-            throw text.get("num_key_value_heads").invalid("a divisor of num_attention_heads (" + heads + ")");
-        }
-        int headSize = text.get("head_dim").integer(2, ModelConfig.MAX_HIDDEN / heads, hidden / heads);
+        var keys = ArchitectureKeys.ofModel(family.architecture());
+        var metadata = keys.metadata();
+        var shape = DecoderShape.read(text, text.get("intermediate_size"));
+        int headSize = shape.headSize();
         var rope = new RopeConfig(text);
-        keys.putInt("block_count", layers);
-        keys.putInt("context_length", Math.min(rope.contextLength(), exactContext(text, layers)));
-        keys.putInt("embedding_length", hidden);
-        keys.putInt("feed_forward_length", text.get("intermediate_size").integer(1, ModelConfig.MAX_FEED_FORWARD));
-        keys.putInt("vocab_size", text.get("vocab_size").integer(1, MAX_VOCABULARY));
-        keys.putInt("attention.head_count", heads);
-        keys.putInt("attention.head_count_kv", kvHeads);
-        keys.putInt("attention.key_length", headSize);
-        keys.putInt("attention.value_length", headSize);
-        keys.putFloat(
-                "attention.layer_norm_rms_epsilon", text.get("rms_norm_eps").positive(1e-6));
+        shape.writeTo(keys, Math.min(rope.contextLength(), exactContext(text, shape.layers())));
+        rope.requireWholeHeads();
         keys.putInt("rope.dimension_count", headSize);
         rope.writeTo(keys);
         if (text.get("final_logit_softcapping").isPresent()) {
@@ -106,7 +87,7 @@ record CheckpointConfig(
                         + Architectures.checkpointFamilies().stream()
                                 .map(CheckpointFamily::title)
                                 .collect(Collectors.joining(", "))
-                        + ", and BERT encoders. Use one of these, or try a GGUF release: Shoal runs more architectures than it converts.");
+                        + ", Qwen 3.5, Gemma 4, and BERT encoders. Use one of these, or try a GGUF release: Shoal runs more architectures than it converts.");
     }
 
     static void requireUnquantised(JsonValue config) {
@@ -124,11 +105,23 @@ record CheckpointConfig(
         }
     }
 
-    private static void requirePlainLayers(CheckpointFamily family, JsonValue text) {
+    /** Whether the file's class, or else its model type, matches a pattern. */
+    static boolean isNamed(JsonValue root, String classes, String modelTypes) {
+        List<JsonValue> named = root.get("architectures").elements();
+        return named.isEmpty()
+                ? root.get("model_type").text("").matches(modelTypes)
+                : named.getFirst().text().matches(classes);
+    }
+
+    static void requireActivation(JsonValue text, String expected, String family) {
         JsonValue activation = text.get("hidden_activation").or(text.get("hidden_act"));
-        if (!activation.text(family.activation()).replace("swish", "silu").equals(family.activation())) {
-            throw activation.unsupported("only " + family.activation() + " for " + family.title());
+        if (!activation.text(expected).replace("swish", "silu").equals(expected)) {
+            throw activation.unsupported("only " + expected + " for " + family);
         }
+    }
+
+    private static void requirePlainLayers(CheckpointFamily family, JsonValue text) {
+        requireActivation(text, family.activation(), family.title());
         if (text.get("attn_logit_softcapping").isPresent()) {
             throw text.get("attn_logit_softcapping").unsupported("only null");
         }

@@ -9,8 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.ModelWriter;
 import shoal.codec.base.MalformedException;
@@ -33,10 +35,16 @@ final class CheckpointTensors implements ModelWriter.Source {
     enum Transform {
         NONE,
         INTERLEAVE_HEAD_HALVES,
-        ADD_ONE
+        /** llama.cpp's converter adds in half precision where the checkpoint is F16. */
+        ADD_ONE,
+        NEGATED_EXP
     }
 
-    private record Mapping(Safetensors.Tensor stored, Transform transform) {}
+    /** Run i of so many values is the stored run source(i). */
+    record Order(long run, LongUnaryOperator source) {}
+
+    /** @param stored of equal size, one after another */
+    private record Mapping(List<Safetensors.Tensor> stored, List<Long> shape, Transform transform, Order order) {}
 
     /**
      * @param ignored tells by a name without prefixes whether the tensor is left out
@@ -64,11 +72,18 @@ final class CheckpointTensors implements ModelWriter.Source {
         }
     }
 
-    /** Text generation needs neither the image encoder nor the RoPE tables that old checkpoints store. */
+    /** Text generation needs neither the encoders of images and sound nor the RoPE tables that old checkpoints store. */
     static boolean isIgnored(String name) {
         String bare = bare(name);
-        return bare.startsWith("vision_tower.")
-                || bare.startsWith("multi_modal_projector.")
+        return Stream.of(
+                                "vision_tower.",
+                                "multi_modal_projector.",
+                                "visual.",
+                                "audio_tower.",
+                                "embed_vision.",
+                                "embed_audio.",
+                                "vision_embedder.")
+                        .anyMatch(bare::startsWith)
                 || bare.endsWith("rotary_emb.inv_freq");
     }
 
@@ -98,6 +113,49 @@ final class CheckpointTensors implements ModelWriter.Source {
     }
 
     void claim(String to, String from, Transform transform, long... shape) {
+        Safetensors.Tensor stored = take(from, shape);
+        // Interleaved rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2.
+        Order order = transform == Transform.INTERLEAVE_HEAD_HALVES
+                ? new Order(
+                        valuesOf(stored) / shape[0],
+                        row -> row - row % headSize + row % headSize / 2 + row % 2 * (headSize / 2))
+                : new Order(valuesOf(stored), run -> run);
+        mappings.put(to, new Mapping(List.of(stored), stored.shape(), transform, order));
+    }
+
+    void claimWeight(String to, String from, long... shape) {
+        claim(to + ".weight", from + ".weight", Transform.NONE, shape);
+    }
+
+    /** Dimensions of size 1 are dropped. */
+    void claimInOrder(String to, String from, Transform transform, Order order, long... shape) {
+        List<Long> squeezed =
+                Arrays.stream(shape).filter(size -> size > 1).boxed().toList();
+        mappings.put(
+                to,
+                new Mapping(List.of(take(from, shape)), squeezed.isEmpty() ? List.of(1L) : squeezed, transform, order));
+    }
+
+    void claimStack(String to, List<String> from, long rows, long columns) {
+        mappings.put(
+                to,
+                new Mapping(
+                        from.stream().map(name -> take(name, rows, columns)).toList(),
+                        List.of((long) from.size(), rows, columns),
+                        Transform.NONE,
+                        new Order(rows * columns, run -> run)));
+    }
+
+    /** Leaves out the unclaimed tensors whose names begin so. */
+    void drop(String prefix) {
+        unclaimed.keySet().removeIf(name -> name.startsWith(prefix));
+    }
+
+    private static long valuesOf(Safetensors.Tensor stored) {
+        return (stored.end() - stored.start()) / stored.type().blockBytes();
+    }
+
+    private Safetensors.Tensor take(String from, long... shape) {
         Safetensors.Tensor stored = unclaimed.remove(from);
         if (stored == null) {
             throw new MalformedException("the weights lack the tensor " + from + "." + SAME_MODEL);
@@ -107,14 +165,14 @@ final class CheckpointTensors implements ModelWriter.Source {
             throw new MalformedException("tensor " + stored.name() + " has the shape " + stored.shape()
                     + ", and config.json implies " + expected + "." + SAME_MODEL);
         }
-        mappings.put(to, new Mapping(stored, transform));
+        return stored;
     }
 
     /** The GGUF tensors, all as F32. */
     List<TensorInfo> shapes() {
         var shapes = new ArrayList<TensorInfo>();
-        mappings.forEach((name, mapping) ->
-                shapes.add(new TensorInfo(name, mapping.stored.shape().reversed(), GgmlType.F32, 0)));
+        mappings.forEach(
+                (name, mapping) -> shapes.add(new TensorInfo(name, mapping.shape.reversed(), GgmlType.F32, 0)));
         if (!ropeFactors.isEmpty()) {
             shapes.add(new TensorInfo(ROPE_FACTORS, List.of((long) ropeFactors.size()), GgmlType.F32, 0));
         }
@@ -125,11 +183,7 @@ final class CheckpointTensors implements ModelWriter.Source {
     FileType precision() {
         var values = new EnumMap<GgmlType, Long>(GgmlType.class);
         for (Mapping mapping : mappings.values()) {
-            Safetensors.Tensor stored = mapping.stored;
-            values.merge(
-                    stored.type(),
-                    (stored.end() - stored.start()) / stored.type().blockBytes(),
-                    Long::sum);
+            mapping.stored.forEach(stored -> values.merge(stored.type(), valuesOf(stored), Long::sum));
         }
         return FileType.of(Collections.max(values.entrySet(), Map.Entry.comparingByValue())
                 .getKey()
@@ -145,32 +199,21 @@ final class CheckpointTensors implements ModelWriter.Source {
             return;
         }
         Mapping mapping = Objects.requireNonNull(mappings.get(tensor));
-        switch (mapping.transform) {
-            case NONE -> mapping.stored.read(first, count, into, 0);
-            case INTERLEAVE_HEAD_HALVES -> readInterleaved(mapping.stored, first, count, into);
-            case ADD_ONE -> {
-                mapping.stored.read(first, count, into, 0);
-                // llama.cpp's converter adds in half precision where the checkpoint is F16.
-                boolean half = mapping.stored.type() == GgmlType.F16;
-                for (int i = 0; i < count; i++) {
-                    into[i] = half ? Float.float16ToFloat(Float.floatToFloat16(into[i] + 1)) : into[i] + 1;
-                }
-            }
-        }
-    }
-
-    /** Rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2. A bias has rows of one value. */
-    private void readInterleaved(Safetensors.Tensor stored, long first, int count, float[] into) throws IOException {
-        long columns = stored.shape().size() == 1 ? 1 : stored.shape().getLast();
-        int done = 0;
-        while (done < count) {
-            long row = (first + done) / columns;
-            long column = (first + done) % columns;
-            long inHead = row % headSize;
-            long storedRow = row - inHead + inHead / 2 + inHead % 2 * (headSize / 2);
-            int values = (int) Math.min(columns - column, count - done);
-            stored.read(storedRow * columns + column, values, into, done);
+        long run = mapping.order.run();
+        long each = valuesOf(mapping.stored.getFirst());
+        for (int done = 0; done < count; ) {
+            long inRun = (first + done) % run;
+            long at = mapping.order.source().applyAsLong((first + done) / run) * run + inRun;
+            int values = (int) Math.min(run - inRun, count - done);
+            mapping.stored.get((int) (at / each)).read(at % each, values, into, done);
             done += values;
+        }
+        boolean half = mapping.stored.getFirst().type() == GgmlType.F16;
+        for (int i = 0; mapping.transform == Transform.ADD_ONE && i < count; i++) {
+            into[i] = half ? Float.float16ToFloat(Float.floatToFloat16(into[i] + 1)) : into[i] + 1;
+        }
+        for (int i = 0; mapping.transform == Transform.NEGATED_EXP && i < count; i++) {
+            into[i] = (float) -StrictMath.exp(into[i]);
         }
     }
 }

@@ -15,7 +15,7 @@ record DecoderCheckpoint(CheckpointFolder folder, CheckpointConfig config) imple
     @Override
     public SequencedMap<String, MetadataValue> metadata() throws IOException {
         var metadata = new LinkedHashMap<>(config.metadata());
-        metadata.putAll(TokenizerMetadata.read(folder, config));
+        metadata.putAll(TokenizerMetadata.read(folder, config.model().vocabulary(), config::setting));
         if (SentenceModules.pools(folder)) {
             JsonValue lowerCase = SentenceModules.lowerCase(folder);
             if (lowerCase.flag(false)) {

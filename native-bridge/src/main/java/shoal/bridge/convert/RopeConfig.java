@@ -33,11 +33,22 @@ final class RopeConfig {
                 : positions;
     }
 
-    void writeTo(ArchitectureKeys keys) {
-        JsonValue partial = parameters.get("partial_rotary_factor").or(config.get("partial_rotary_factor"));
-        if (partial.positive(1) != 1) {
-            throw partial.unsupported("only 1");
+    /** The share of a head that is rotated. */
+    JsonValue share() {
+        return parameters.get("partial_rotary_factor").or(config.get("partial_rotary_factor"));
+    }
+
+    JsonValue parameter(String key) {
+        return parameters.get(key);
+    }
+
+    void requireWholeHeads() {
+        if (share().positive(1) != 1) {
+            throw share().unsupported("only 1");
         }
+    }
+
+    void writeTo(ArchitectureKeys keys) {
         keys.putFloat("rope.freq_base", base);
         switch (type.text("default")) {
             // Dynamic scaling starts only beyond the context length, and llama3 scaling is a tensor.

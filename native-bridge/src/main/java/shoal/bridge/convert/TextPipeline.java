@@ -24,12 +24,20 @@ record TextPipeline(String pre, boolean nfc, boolean ignoreMerges, Spaces spaces
 
     /** The name of each known series of splits. */
     private static final Map<List<String>, String> BYTE_LEVEL = Map.of(
-            List.of(GPT2), "gpt-2",
-            List.of(DIGIT, GPT2), "smollm",
-            List.of(byLetters(DIGIT + "{1,3}")), "llama-bpe",
-            List.of(byLetters(DIGIT)), "qwen2",
-            List.of(byCase("", DIGIT)), "tekken",
-            List.of(byCase(CONTRACTIONS + "?", DIGIT + "{1,3}")), "gpt-4o");
+            List.of(GPT2),
+            "gpt-2",
+            List.of(DIGIT, GPT2),
+            "smollm",
+            List.of(byLetters(DIGIT + "{1,3}")),
+            "llama-bpe",
+            List.of(byLetters(DIGIT)),
+            "qwen2",
+            List.of(byLetters(DIGIT).replace("\\p{L}+", "[\\p{L}\\p{M}]+").replace("\\s\\p{L}", "\\s\\p{L}\\p{M}")),
+            "qwen35",
+            List.of(byCase("", DIGIT)),
+            "tekken",
+            List.of(byCase(CONTRACTIONS + "?", DIGIT + "{1,3}")),
+            "gpt-4o");
 
     private static String byLetters(String digits) {
         return CONTRACTIONS + "|" + LEAD + "\\p{L}+|" + digits + SYMBOLS + "[\\r\\n]*|\\s*[\\r\\n]+" + BLANKS;

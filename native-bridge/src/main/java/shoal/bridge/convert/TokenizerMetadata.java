@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import shoal.bridge.model.text.TokenizerRules;
 import shoal.codec.base.MalformedException;
@@ -17,7 +18,7 @@ final class TokenizerMetadata {
     private static final int NONE = -1;
 
     private final CheckpointFolder folder;
-    private final CheckpointConfig config;
+    private final Function<String, JsonValue> config;
     private final JsonValue settings;
     private final JsonValue specialTokens;
     private final TokenTable tokens;
@@ -27,17 +28,19 @@ final class TokenizerMetadata {
     /** The ids that the tokenizer puts before and after a text, or NONE. */
     private record Framing(int before, int after) {}
 
-    private TokenizerMetadata(CheckpointFolder folder, CheckpointConfig config) throws IOException {
+    private TokenizerMetadata(CheckpointFolder folder, int size, Function<String, JsonValue> config)
+            throws IOException {
         this.folder = folder;
         this.config = config;
         settings = folder.json(CheckpointFiles.TOKENIZER_CONFIG);
         specialTokens = folder.json(CheckpointFiles.SPECIAL_TOKENS);
-        tokens = new TokenTable(config.model().vocabulary());
+        tokens = new TokenTable(size);
     }
 
-    static SequencedMap<String, MetadataValue> read(CheckpointFolder folder, CheckpointConfig config)
-            throws IOException {
-        var metadata = new TokenizerMetadata(folder, config);
+    /** @param config finds a setting of config.json */
+    static SequencedMap<String, MetadataValue> read(
+            CheckpointFolder folder, int size, Function<String, JsonValue> config) throws IOException {
+        var metadata = new TokenizerMetadata(folder, size, config);
         if (folder.has(CheckpointFiles.TOKENIZER_JSON)) {
             metadata.readTokenizerJson();
         } else if (folder.has(CheckpointFiles.TOKENIZER_MODEL)) {
@@ -144,7 +147,7 @@ final class TokenizerMetadata {
         putId("padding", specialId("pad"));
         JsonValue listed = folder.json(CheckpointFiles.GENERATION_CONFIG)
                 .get("eos_token_id")
-                .or(config.setting("eos_token_id"));
+                .or(config.apply("eos_token_id"));
         int[] ends = IntStream.concat(ids(listed), IntStream.of(specialId("eos")))
                 .filter(id -> id != NONE)
                 .sorted()
@@ -172,7 +175,7 @@ final class TokenizerMetadata {
                 return id;
             }
         }
-        return ids(config.setting(role + "_token_id")).findFirst().orElse(fallbackIds.getOrDefault(role, NONE));
+        return ids(config.apply(role + "_token_id")).findFirst().orElse(fallbackIds.getOrDefault(role, NONE));
     }
 
     /** Reads one id or a list of them. Configs write an id outside the vocabulary, such as -1, for "none". */
