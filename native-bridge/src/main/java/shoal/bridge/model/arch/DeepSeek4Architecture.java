@@ -95,6 +95,9 @@ final class DeepSeek4Architecture implements Architecture {
         float limit = layer.metadata.positiveOfLayer("swiglu_clamp_exp", layer.index(), Experts.NO_LIMIT);
         Slot choices = Experts.route(layer, layer.input(), Experts.rule(layer, Routing.Score.ROOT_OF_SOFTPLUS, true));
         Experts.run(layer, layer.input(), choices, Op.Gating.SILU, limit, layer.delta);
+        if (Experts.sharedWidth(layer) == 0) {
+            return;
+        }
         if (layer.metadata.has("swiglu_clamp_shexp")) {
             limit = layer.metadata.positiveOfLayer("swiglu_clamp_shexp", layer.index(), Experts.NO_LIMIT);
         }

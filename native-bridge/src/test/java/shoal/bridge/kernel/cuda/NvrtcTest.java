@@ -40,6 +40,11 @@ class NvrtcTest {
         }
     }
 
+    @Test
+    void compilesWhatHybridModelsNeed() {
+        assertTrue(compiler().ptx(new KernelUnit.Hybrid(), 90).contains(".entry attend_rows("));
+    }
+
     @ParameterizedTest
     @EnumSource(names = {"Q8_0", "Q4_K", "Q6_K", "Q5_1", "MXFP4", "F16", "BF16", "F32"})
     void compilesProducts(GgmlType type) {

@@ -29,6 +29,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SplitKernels;
+import shoal.bridge.kernel.cuda.CudaStandIn;
 import shoal.bridge.kernel.device.Devices;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
@@ -50,7 +51,7 @@ class HybridFamiliesTest {
     private @Nullable Kernels device;
 
     private interface Check {
-        void run(ModelFile file, JsonNode model);
+        void run(ModelFile file, JsonNode model) throws Exception;
     }
 
     private static Kernels cpu(KernelSettings settings) {
@@ -181,6 +182,22 @@ class HybridFamiliesTest {
                         4);
             }
         });
+    }
+
+    @Tag("slow")
+    @TestFactory
+    Stream<DynamicTest> theStandInForCudaGivesTheReference() {
+        return each(
+                (file, model) -> {
+                    try (Kernels cuda = CudaStandIn.open();
+                            var chain = new Chain(file, StageSettings.of(cuda))) {
+                        compare(chain, model.get("prompts").get(0), 3);
+                    }
+                },
+                "gemma4-moe",
+                "deepseek2",
+                "deepseek4",
+                "qwen4exp");
     }
 
     @Tag("slow")
