@@ -217,6 +217,14 @@ public sealed interface MetadataValue {
             return new Array(Type.UINT64, values.length, buffer.array(), List.of());
         }
 
+        public static Array ofBooleans(boolean... values) {
+            byte[] bytes = new byte[values.length];
+            for (int i = 0; i < bytes.length; i++) {
+                bytes[i] = (byte) (values[i] ? 1 : 0);
+            }
+            return new Array(Type.BOOL, values.length, bytes, List.of());
+        }
+
         public static Array ofFloats(float... values) {
             var buffer = ByteBuffer.allocate(4 * values.length).order(ByteOrder.LITTLE_ENDIAN);
             buffer.asFloatBuffer().put(values);

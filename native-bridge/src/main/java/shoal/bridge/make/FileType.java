@@ -29,7 +29,16 @@ public enum FileType {
     Q6_K(18, GgmlType.Q6_K),
     IQ4_NL(25, GgmlType.IQ4_NL),
     IQ4_XS(30, GgmlType.IQ4_XS),
-    MXFP4(38, GgmlType.MXFP4);
+    MXFP4(38, GgmlType.MXFP4),
+    IQ3_S(26, GgmlType.IQ3_S),
+    IQ3_XXS(23, GgmlType.IQ3_XXS),
+    IQ2_M(29, GgmlType.IQ2_S),
+    /** Despite its name it holds IQ2_XS matrices, as in llama.cpp. */
+    IQ2_S(28, GgmlType.IQ2_XS),
+    IQ2_XS(20, GgmlType.IQ2_XS),
+    IQ2_XXS(19, GgmlType.IQ2_XXS),
+    IQ1_M(31, GgmlType.IQ1_M),
+    IQ1_S(24, GgmlType.IQ1_S);
 
     private final int id;
     private final GgmlType most;

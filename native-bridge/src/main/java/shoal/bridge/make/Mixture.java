@@ -4,18 +4,23 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /**
  * Which tensor gets which type in a file of a {@link FileType}: llama.cpp's rule for files quantised without an importance matrix
- * (src/llama-quant.cpp, llama_tensor_get_type, v0.5.0). What matters most to quality gets more bits: the output matrix, and in the
- * types _M and _L values and feed-forward outputs of some layers. Vectors, norms, the experts' gates and BERT's tables of
- * positions and token types stay as they are.
+ * (src/llama-quant.cpp, llama_tensor_get_type, v0.9.0). What matters most to quality gets more bits: the output matrix, and in the
+ * types _M and _L values and feed-forward outputs of some layers. Vectors, norms, convolutions, the experts' gates and BERT's tables of
+ * positions and token types stay as they are. IQ1 to IQ3 follow the rule with an importance matrix, which all but IQ3_S require.
  *
  * <p>Counts layers as it goes: ask once per tensor, in the order of {@link #ordered}.
  */
 final class Mixture {
     private static final Pattern LAYER = Pattern.compile("blk\\.([0-9]{1,9})\\..*");
+    private static final Pattern VALUES = Pattern.compile("attn_(v|qkv|qkv_gate|kv_b)\\.weight");
+    private static final Pattern NEVER_QUANTISED = Pattern.compile("ssm_conv1d|altup|laurel|per_layer_model_proj|"
+            + "(ffn_gate_inp|ffn_gate_tid2eid|shortconv\\.conv|indexer\\.[qk]_proj)\\.weight");
     private static final int EXPERTS_OF_MIXTRAL = 8;
     private static final int LAYERS_OF_LLAMA_70B = 80;
 
@@ -30,26 +35,21 @@ final class Mixture {
     private final int valuesCount;
     private final int downsCount;
 
-    /**
-     * @param pure every matrix has the file's main type
-     * @param queriesPerKey query heads per head of keys
-     */
-    Mixture(
-            FileType type,
-            boolean pure,
-            List<TensorInfo> tensors,
-            String architecture,
-            int layers,
-            int experts,
-            int heads,
-            int kvHeads) {
+    /** @param pure every matrix has the file's main type */
+    Mixture(FileType type, boolean pure, Gguf model) {
         this.type = type;
         this.pure = pure;
-        this.experts = experts;
-        queriesPerKey = heads / Math.max(1, kvHeads);
+        List<TensorInfo> tensors = model.tensors();
+        String architecture = model.architecture();
+        int layers = model.intValue(architecture + ".block_count", 0);
+        int heads = ofFirstLayer(model, architecture + ".attention.head_count", 1);
+        int kvHeads = ofFirstLayer(model, architecture + ".attention.head_count_kv", heads);
+        experts = model.intValue(architecture + ".expert_count", 0);
+        queriesPerKey = kvHeads == 0 ? 0 : heads / kvHeads;
         llama70b = architecture.equals("llama") && layers == LAYERS_OF_LLAMA_70B && heads != kvHeads;
         tied = tensors.stream().noneMatch(tensor -> tensor.name().equals("output.weight"));
-        valuesCount = count(tensors, "attn_v.weight", "attn_qkv.weight");
+        valuesCount = (int)
+                tensors.stream().filter(tensor -> givesValues(tensor.name())).count();
         downsCount = layers;
     }
 
@@ -71,7 +71,7 @@ final class Mixture {
                 && !name.endsWith("_norm.weight")
                 && !name.equals("position_embd.weight")
                 && !name.equals("token_types.weight")
-                && !name.contains("ffn_gate_inp.weight");
+                && !NEVER_QUANTISED.matcher(name).find();
     }
 
     /** The type that this tensor gets; its own if it is no matrix. */
@@ -92,7 +92,7 @@ final class Mixture {
             return wanted;
         }
         GgmlType smaller = switch (wanted) {
-            case Q2_K, Q3_K, IQ4_XS -> GgmlType.IQ4_NL;
+            case Q2_K, Q3_K, IQ4_XS, IQ3_S, IQ3_XXS, IQ2_S, IQ2_XS, IQ2_XXS, IQ1_M, IQ1_S -> GgmlType.IQ4_NL;
             case Q4_K -> GgmlType.Q5_0;
             case Q5_K -> GgmlType.Q5_1;
             case Q6_K -> GgmlType.Q8_0;
@@ -103,24 +103,31 @@ final class Mixture {
 
     private GgmlType rule(TensorInfo tensor, GgmlType usual) {
         String name = tensor.name();
-        if (name.equals("output.weight") || tied && name.equals("token_embd.weight")) {
+        boolean embedding = name.equals("token_embd.weight") || name.equals("per_layer_token_embd.weight");
+        if (name.equals("output.weight") || tied && embedding) {
             return type == FileType.MXFP4
                             || usual == GgmlType.Q8_0
                             || tensor.dimensions().getFirst() % usual.blockValues() != 0
                     ? GgmlType.Q8_0
-                    : GgmlType.Q6_K;
+                    : belowThreeBits() || type == FileType.IQ3_XXS ? GgmlType.Q5_K : GgmlType.Q6_K;
         }
         if (type == FileType.MXFP4) {
-            return tensor.dimension(2) > 1 ? GgmlType.MXFP4 : GgmlType.Q8_0;
+            return name.contains("_exps.") ? GgmlType.MXFP4 : GgmlType.Q8_0;
         }
-        if (name.equals("token_embd.weight")) {
-            return usual;
+        if (belowThreeBits()) {
+            return ruleBelowThreeBits(name, embedding, usual);
         }
-        if (name.contains("attn_v.weight") || name.contains("attn_qkv.weight")) {
+        if (embedding) {
+            return type == FileType.IQ3_XXS ? GgmlType.IQ3_S : usual;
+        }
+        if (givesValues(name)) {
             return values(usual);
         }
-        if (name.contains("attn_k.weight")) {
-            return experts == EXPERTS_OF_MIXTRAL ? GgmlType.Q8_0 : usual;
+        if (name.contains("attn_k.weight") && experts == EXPERTS_OF_MIXTRAL) {
+            return GgmlType.Q8_0;
+        }
+        if (name.contains("attn_k.weight") || name.contains("attn_q.weight")) {
+            return type == FileType.IQ3_XXS ? GgmlType.IQ2_S : usual;
         }
         if (name.contains("ffn_down")) {
             return down(name, usual);
@@ -131,10 +138,35 @@ final class Mixture {
         return usual;
     }
 
+    private boolean belowThreeBits() {
+        return switch (type) {
+            case IQ2_M, IQ2_S, IQ2_XS, IQ2_XXS, IQ1_M, IQ1_S -> true;
+            default -> false;
+        };
+    }
+
+    private GgmlType ruleBelowThreeBits(String name, boolean embedding, GgmlType usual) {
+        GgmlType better = type == FileType.IQ2_M || type == FileType.IQ2_S ? GgmlType.IQ3_S : GgmlType.Q2_K;
+        if (givesValues(name)) {
+            return queriesPerKey >= 4 || experts >= 4 ? GgmlType.Q4_K : better;
+        }
+        if (name.contains("attn_k.weight") && experts == EXPERTS_OF_MIXTRAL) {
+            return GgmlType.Q4_K;
+        }
+        if (name.contains("ffn_down")) {
+            return downsSeen++ < downsCount / 8 ? better : usual;
+        }
+        if (name.contains("attn_output.weight")) {
+            return experts == EXPERTS_OF_MIXTRAL ? GgmlType.Q5_K : attentionOutput(usual);
+        }
+        return embedding ? better : usual;
+    }
+
     private GgmlType values(GgmlType usual) {
         int index = valuesSeen++;
         GgmlType found = switch (type) {
             case Q2_K -> queriesPerKey >= 4 ? GgmlType.Q4_K : GgmlType.Q3_K;
+            case IQ3_S, IQ3_XXS -> queriesPerKey >= 4 ? GgmlType.Q4_K : usual;
             case Q3_K_M -> index < 2 ? GgmlType.Q5_K : GgmlType.Q4_K;
             case Q3_K_L -> GgmlType.Q5_K;
             case IQ4_NL, IQ4_XS -> queriesPerKey >= 4 ? GgmlType.Q5_K : usual;
@@ -164,12 +196,14 @@ final class Mixture {
     private GgmlType attentionOutput(GgmlType usual) {
         if (experts == EXPERTS_OF_MIXTRAL) {
             return switch (type) {
-                case Q2_K, Q3_K_S, Q3_K_M, Q4_K_S, Q4_K_M, IQ4_NL, IQ4_XS -> GgmlType.Q5_K;
+                case Q2_K, Q3_K_S, Q3_K_M, Q4_K_S, Q4_K_M, IQ4_NL, IQ4_XS, IQ3_S, IQ3_XXS -> GgmlType.Q5_K;
                 default -> usual;
             };
         }
         return switch (type) {
             case Q2_K -> GgmlType.Q3_K;
+            case IQ1_M, IQ1_S -> GgmlType.IQ2_XXS;
+            case IQ3_XXS, IQ2_M, IQ2_S -> GgmlType.IQ3_S;
             case Q3_K_M -> GgmlType.Q4_K;
             case Q3_K_L -> GgmlType.Q5_K;
             default -> usual;
@@ -181,10 +215,14 @@ final class Mixture {
         return index < count / 8 || index >= 7 * count / 8 || (index - count / 8) % 3 == 2;
     }
 
-    private static int count(List<TensorInfo> tensors, String... names) {
-        return (int) tensors.stream()
-                .filter(tensor -> List.of(names).stream().anyMatch(tensor.name()::contains))
-                .count();
+    private static boolean givesValues(String name) {
+        return VALUES.matcher(name).find();
+    }
+
+    private static int ofFirstLayer(Gguf model, String key, int absent) {
+        return model.metadata().get(key) instanceof MetadataValue.Array perLayer && perLayer.size() > 0
+                ? model.requiredInts(key)[0]
+                : model.intValue(key, absent);
     }
 
     private static int dimensionCount(TensorInfo tensor) {

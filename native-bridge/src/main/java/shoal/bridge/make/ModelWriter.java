@@ -58,17 +58,7 @@ public final class ModelWriter {
      */
     public ModelWriter(Gguf model, FileType type, boolean pure) {
         List<TensorInfo> ordered = Mixture.ordered(model.tensors());
-        String architecture = model.architecture();
-        int heads = model.intValue(architecture + ".attention.head_count", 1);
-        var mixture = new Mixture(
-                type,
-                pure,
-                ordered,
-                architecture,
-                model.intValue(architecture + ".block_count", 0),
-                model.intValue(architecture + ".expert_count", 0),
-                heads,
-                model.intValue(architecture + ".attention.head_count_kv", heads));
+        var mixture = new Mixture(type, pure, model);
         var tensors = new ArrayList<TensorInfo>();
         for (TensorInfo tensor : ordered) {
             tensors.add(new TensorInfo(tensor.name(), tensor.dimensions(), mixture.typeOf(tensor), 0));

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import shoal.bridge.model.TensorSource;
-import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
@@ -36,15 +35,18 @@ public final class RandomSource implements TensorSource, AutoCloseable {
         metadata.put("general.file_type", new MetadataValue.UInt32(type.id()));
         List<TensorInfo> typed = new ArrayList<>();
         for (TensorInfo tensor : recipe.tensors()) {
-            boolean matrix = tensor.dimensions().size() > 1 && !tensor.name().endsWith(".bias");
-            typed.add(new TensorInfo(tensor.name(), tensor.dimensions(), matrix ? type.most() : GgmlType.F32, 0));
+            boolean matrix = Mixture.isMatrix(tensor) && !tensor.name().contains("conv1d");
+            typed.add(new TensorInfo(tensor.name(), tensor.dimensions(), matrix ? type.most() : tensor.type(), 0));
         }
         header = GgufWriter.write(metadata, typed).gguf();
         try {
             for (TensorInfo tensor : header.tensors()) {
                 tensors.put(
                         tensor.name(),
-                        made(tensor, new RandomBlocks(seed ^ tensor.name().hashCode())));
+                        made(
+                                recipe,
+                                tensor,
+                                new RandomBlocks(seed ^ tensor.name().hashCode())));
             }
         } catch (RuntimeException | OutOfMemoryError failure) {
             arena.close();
@@ -52,12 +54,12 @@ public final class RandomSource implements TensorSource, AutoCloseable {
         }
     }
 
-    private MemorySegment made(TensorInfo tensor, RandomBlocks random) {
+    private MemorySegment made(Recipe recipe, TensorInfo tensor, RandomBlocks random) {
         MemorySegment bytes =
                 arena.allocate(Math.max(1, tensor.sizeBytes()), 64).asSlice(0, tensor.sizeBytes());
         int block = tensor.type().blockBytes();
         long pattern = Math.min(bytes.byteSize(), PATTERN_BYTES / block * block);
-        RandomModel.fill(tensor, random, bytes.asSlice(0, pattern));
+        RandomModel.fill(recipe, tensor, random, bytes.asSlice(0, pattern));
         for (long at = pattern; at < bytes.byteSize(); at += pattern) {
             long count = Math.min(pattern, bytes.byteSize() - at);
             MemorySegment.copy(bytes, 0, bytes, at, count);

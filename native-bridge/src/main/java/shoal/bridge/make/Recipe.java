@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
@@ -86,14 +87,36 @@ public record Recipe(
                 Trait.OUTPUT_BIAS,
                 Trait.LAYER_NORM,
                 Trait.UNGATED),
-        STABLELM("stablelm", "stablelm2", Trait.QUERY_KEY_VALUE_BIAS, Trait.LAYER_NORM);
+        STABLELM("stablelm", "stablelm2", Trait.QUERY_KEY_VALUE_BIAS, Trait.LAYER_NORM),
+        QWEN35("qwen35", "qwen2"),
+        QWEN35MOE("qwen35moe", "qwen2"),
+        QWEN3NEXT("qwen3next", "qwen2"),
+        QWEN4EXP("qwen4exp", "qwen2"),
+        QWEN2VL("qwen2vl", "qwen2"),
+        QWEN3VL("qwen3vl", "qwen2"),
+        QWEN3VLMOE("qwen3vlmoe", "qwen2"),
+        GEMMA("gemma", null),
+        GEMMA3N("gemma3n", null),
+        GEMMA4("gemma4", null),
+        DEEPSEEK2("deepseek2", "deepseek-v3"),
+        DEEPSEEK4("deepseek4", "deepseek-v3"),
+        GLM4MOE("glm4moe", "glm4"),
+        MINIMAX_M2("minimax-m2", "gpt-4o"),
+        MISTRAL3("mistral3", "tekken"),
+        LFM2("lfm2", "llama-bpe"),
+        LFM2MOE("lfm2moe", "llama-bpe"),
+        NEMOTRON_H("nemotron_h", "tekken"),
+        NEMOTRON_H_MOE("nemotron_h_moe", "tekken"),
+        OLMO2("olmo2", "dbrx"),
+        GRANITEMOE("granitemoe", "refact"),
+        LLAMA4("llama4", "gpt-4o");
 
         private final String architecture;
-        private final @org.jspecify.annotations.Nullable String words;
+        private final @Nullable String words;
         private final Set<Trait> traits;
 
         /** @param words the pattern of its byte pairs, null for SentencePiece */
-        Family(String architecture, @org.jspecify.annotations.Nullable String words, Trait... traits) {
+        Family(String architecture, @Nullable String words, Trait... traits) {
             this.architecture = architecture;
             this.words = words;
             this.traits = traits.length == 0 ? EnumSet.noneOf(Trait.class) : EnumSet.copyOf(List.of(traits));
@@ -172,7 +195,30 @@ public record Recipe(
             new Recipe("olmoe-7b", Family.OLMOE, 16, 2048, 16, 16, 128, 1024, 50_304, 4096, 10_000, 64, 8, 0, false),
             dense("granite-2b", Family.GRANITE, 40, 2048, 32, 8, 64, 8192, 49_152, 131_072, 5e6f, true),
             dense("starcoder2-3b", Family.STARCODER2, 30, 3072, 24, 2, 128, 12_288, 49_152, 16_384, 1e5f, true),
-            dense("stablelm-1.6b", Family.STABLELM, 24, 2048, 32, 32, 64, 5632, 100_352, 4096, 10_000, false));
+            dense("stablelm-1.6b", Family.STABLELM, 24, 2048, 32, 32, 64, 5632, 100_352, 4096, 10_000, false),
+            dense("qwen35-0.8b", Family.QWEN35, 24, 1024, 8, 2, 256, 3584, 248_320, 262_144, 1e7f, true),
+            dense("qwen2vl-1b", Family.QWEN2VL, 18, 1536, 12, 2, 128, 8960, 151_936, 32_768, 1e6f, true),
+            dense("qwen3vl-1b", Family.QWEN3VL, 14, 2048, 16, 8, 128, 6144, 151_936, 262_144, 5e6f, true),
+            dense("gemma-1b", Family.GEMMA, 8, 2048, 8, 1, 256, 16_384, 65_536, 8192, 10_000, true),
+            dense("gemma3n-1b", Family.GEMMA3N, 30, 1024, 8, 2, 256, 4096, 65_536, 32_768, 1e6f, true),
+            dense("gemma4-1b", Family.GEMMA4, 15, 1536, 8, 1, 256, 6144, 65_536, 131_072, 1e6f, true),
+            dense("mistral3-1b", Family.MISTRAL3, 14, 2048, 16, 4, 128, 6144, 131_072, 262_144, 1e6f, true),
+            dense("lfm2-1.2b", Family.LFM2, 16, 2048, 32, 8, 64, 8192, 65_536, 128_000, 1e6f, true),
+            dense("nemotron_h-1b", Family.NEMOTRON_H, 28, 2048, 16, 4, 128, 8192, 65_536, 131_072, 10_000, false),
+            dense("olmo2-1b", Family.OLMO2, 16, 2048, 16, 16, 128, 8192, 100_352, 4096, 5e5f, false),
+            mixture("qwen35moe-1b", Family.QWEN35MOE, 8, 8, 2, 256, 512, 64, 4, 512),
+            mixture("qwen3next-1b", Family.QWEN3NEXT, 8, 8, 2, 256, 512, 64, 4, 512),
+            mixture("qwen4exp-1b", Family.QWEN4EXP, 8, 8, 2, 256, 512, 64, 4, 512),
+            mixture("qwen3vlmoe-1b", Family.QWEN3VLMOE, 6, 16, 2, 128, 768, 64, 4, 0),
+            mixture("gemma4-moe-1b", Family.GEMMA4, 12, 8, 4, 256, 704, 32, 2, 0),
+            mixture("deepseek2-1b", Family.DEEPSEEK2, 10, 16, 1, 128, 512, 64, 4, 512),
+            mixture("deepseek4-1b", Family.DEEPSEEK4, 8, 16, 1, 512, 512, 64, 4, 512),
+            mixture("glm4moe-1b", Family.GLM4MOE, 9, 24, 2, 128, 512, 64, 4, 512),
+            mixture("minimax-m2-1b", Family.MINIMAX_M2, 9, 12, 2, 128, 512, 64, 4, 0),
+            mixture("lfm2moe-1b", Family.LFM2MOE, 10, 16, 4, 64, 1024, 32, 4, 0),
+            mixture("nemotron_h_moe-1b", Family.NEMOTRON_H_MOE, 21, 16, 2, 128, 768, 64, 4, 1536),
+            mixture("granitemoe-1b", Family.GRANITEMOE, 24, 16, 8, 64, 512, 32, 8, 0),
+            mixture("llama4-1b", Family.LLAMA4, 8, 10, 2, 128, 2048, 16, 1, 2048));
 
     /** All: those named after models, then a tiny one of each family. */
     public static List<Recipe> all() {
@@ -220,35 +266,95 @@ public record Recipe(
                 tied);
     }
 
-    /** Rows of 256, so that every type fits. */
-    private static Stream<Recipe> tiny(Family family) {
-        int layers = family == Family.GEMMA3 ? 7 : 3; // one that sees all among the windowed ones
-        boolean mixed = switch (family) {
-            case QWEN2MOE, QWEN3MOE, GPT_OSS, OLMOE -> true;
-            default -> false;
-        };
-        int shared = family == Family.QWEN2MOE ? 512 : 0;
-        var recipe = new Recipe(
-                family.architecture + "-tiny",
+    /** A large mixture of experts scaled down: its heads keep their size, and the rows have 1,024 values. */
+    private static Recipe mixture(
+            String name,
+            Family family,
+            int layers,
+            int heads,
+            int kvHeads,
+            int headSize,
+            int feedForward,
+            int experts,
+            int used,
+            int shared) {
+        return new Recipe(
+                name,
                 family,
                 layers,
-                256,
-                4,
-                2,
-                64,
-                256,
-                512,
-                2048,
-                10_000,
-                mixed ? 4 : 0,
-                mixed ? 2 : 0,
+                1024,
+                heads,
+                kvHeads,
+                headSize,
+                feedForward,
+                32_000,
+                131_072,
+                1e6f,
+                experts,
+                used,
                 shared,
-                family == Family.GEMMA2 || family == Family.GEMMA3);
-        return family == Family.LLAMA
-                ? Stream.of(
-                        recipe,
-                        new Recipe("mixtral-tiny", family, layers, 256, 4, 2, 64, 256, 512, 2048, 1e6f, 4, 2, 0, false))
-                : Stream.of(recipe);
+                family == Family.GEMMA4 || family == Family.LFM2MOE);
+    }
+
+    private static Stream<Recipe> tiny(Family family) {
+        String name = family.architecture + "-tiny";
+        return switch (family) {
+            case LLAMA ->
+                Stream.of(
+                        tiny(name, family, 0, 0),
+                        new Recipe("mixtral-tiny", family, 3, 256, 4, 2, 64, 256, 512, 2048, 1e6f, 4, 2, 0, false));
+            case GEMMA4 -> Stream.of(tiny(name, family, 0, 0), tiny("gemma4-moe-tiny", family, 4, 0));
+            case QWEN2MOE -> Stream.of(tiny(name, family, 4, 512));
+            case QWEN35MOE, QWEN3NEXT, QWEN4EXP, DEEPSEEK2, DEEPSEEK4, GLM4MOE, NEMOTRON_H_MOE, LLAMA4 ->
+                Stream.of(tiny(name, family, 4, 256));
+            case QWEN3MOE, GPT_OSS, OLMOE, QWEN3VLMOE, MINIMAX_M2, LFM2MOE, GRANITEMOE ->
+                Stream.of(tiny(name, family, 4, 0));
+            default -> Stream.of(tiny(name, family, 0, 0));
+        };
+    }
+
+    /** Rows of 256, so that every type fits, and enough layers to have one of each kind. */
+    private static Recipe tiny(String name, Family family, int experts, int shared) {
+        int layers = switch (family) {
+            case GEMMA3, NEMOTRON_H, NEMOTRON_H_MOE -> 7;
+            case GEMMA4 -> 6;
+            case GEMMA3N -> 5;
+            case QWEN35, QWEN35MOE, QWEN3NEXT, QWEN4EXP, DEEPSEEK4, LLAMA4 -> 4;
+            default -> 3;
+        };
+        boolean tied = family.architecture.startsWith("gemma");
+        int headSize =
+                family == Family.DEEPSEEK4 ? 128 : 64; // llama.cpp fails where the indexer has heads of the same size.
+        return new Recipe(
+                name, family, layers, 256, 4, 2, headSize, 256, 512, 2048, 10_000, experts, experts / 2, shared, tied);
+    }
+
+    /** Null for the families that their traits describe. */
+    private @Nullable Blueprint blueprint() {
+        var b = new Blueprint(this);
+        switch (family) {
+            case QWEN35, QWEN35MOE -> QwenBlueprints.qwen35(b);
+            case QWEN3NEXT -> QwenBlueprints.qwen3next(b);
+            case QWEN4EXP -> QwenBlueprints.qwen4(b);
+            case QWEN2VL -> QwenBlueprints.qwen2vl(b);
+            case QWEN3VL, QWEN3VLMOE -> QwenBlueprints.qwen3vl(b);
+            case GEMMA, GRANITEMOE -> TransformerBlueprints.plain(b);
+            case GEMMA3N -> GemmaBlueprints.gemma3n(b);
+            case GEMMA4 -> GemmaBlueprints.gemma4(b);
+            case DEEPSEEK2 -> DeepSeekBlueprints.deepseek2(b);
+            case DEEPSEEK4 -> DeepSeekBlueprints.deepseek4(b);
+            case GLM4MOE -> TransformerBlueprints.glm4moe(b);
+            case MINIMAX_M2 -> TransformerBlueprints.minimax(b);
+            case MISTRAL3 -> TransformerBlueprints.mistral3(b);
+            case LFM2, LFM2MOE -> HybridBlueprints.lfm2(b);
+            case NEMOTRON_H, NEMOTRON_H_MOE -> HybridBlueprints.nemotron(b);
+            case OLMO2 -> TransformerBlueprints.olmo2(b);
+            case LLAMA4 -> TransformerBlueprints.llama4(b);
+            default -> {
+                return null;
+            }
+        }
+        return b;
     }
 
     /** All keys of the file but those of its types. */
@@ -296,22 +402,30 @@ public record Recipe(
                 real(keys, "rope.scaling.factor", 32);
                 number(keys, "rope.scaling.original_context_length", 4096);
             }
-            case GRANITE -> {
+            case GRANITE, GRANITEMOE -> {
                 real(keys, "logit_scale", 8);
                 real(keys, "residual_scale", 0.22f);
                 real(keys, "embedding_scale", 12);
                 real(keys, "attention.scale", 1f / headSize);
             }
             case STABLELM -> keys.put(key("use_parallel_residual"), new MetadataValue.Bool(false));
-            case LLAMA, SMOLLM3, QWEN2, QWEN2MOE, QWEN3, QWEN3MOE, PHI3, OLMOE, STARCODER2 -> {}
+            default -> {}
+        }
+        Blueprint blueprint = blueprint();
+        if (blueprint != null) {
+            blueprint.keys.forEach((name, value) -> keys.put(key(name), value));
         }
         number(keys, "vocab_size", vocabulary);
         keys.putAll(RandomVocabulary.metadata(vocabulary, family.words));
         return keys;
     }
 
-    /** All tensors in F32, embedding first, then layer by layer, then the output. */
+    /** All tensors, before any is quantised. */
     List<TensorInfo> tensors() {
+        Blueprint blueprint = blueprint();
+        if (blueprint != null) {
+            return blueprint.tensors;
+        }
         var all = new ArrayList<TensorInfo>();
         add(all, "token_embd.weight", hidden, vocabulary);
         norm(all, "output_norm", hidden);
