@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "exponential.h"
+#include "shoal.h"
 
 /* x / (1 + e^-x) */
 INLINE f16s f_silu(f16s x) { return f_div(x, f_add(f_all(1.0f), f_exp(f_sub(f_zero(), x)))); }
@@ -43,4 +44,51 @@ static float sum_of_squares(const float *values, int count) {
         lanes = f_fma_some(x, x, lanes, count - i);
     }
     return f_tree(lanes);
+}
+
+INLINE f16s mapped(int function, f16s a, f16s b, const float *x, const float *y, const float *out) {
+    f16s v = f_load(out);
+    switch (function) {
+        case MAP_SIGMOID: return f_add(f_div(a, f_add(f_all(1.0f), f_exp(f_sub(f_zero(), v)))), b);
+        case MAP_SILU: return f_silu(v);
+        case MAP_EXP: return f_exp(v);
+        case MAP_SQUARED_RELU: return f_where_less(v, f_zero(), f_zero(), f_mul(v, v));
+        case MAP_CLAMP: return f_where_less(v, a, a, f_where_less(b, v, b, v));
+        case MAP_SOFT_CAP: return f_mul(a, f_tanh(f_div(v, a)));
+        case MAP_MULTIPLY: return f_mul(v, f_load(x));
+        case MAP_ADD_SCALED: return f_fma(a, f_load(x), v);
+        case MAP_ADD_PRODUCTS: return f_fma(f_load(x), f_load(y), v);
+        default: return f_mul(f_mul(f_load(x), a), f_load(y)); /* MAP_RMS_NORM, once a is known */
+    }
+}
+
+/* Maps fewer than 16 values by way of copies. */
+static __attribute__((noinline)) void map_rest(int function, float a, float b, const float *x, const float *y, float *out, int count) {
+    float copies[3][16] = {{0}};
+    memcpy(copies[0], x, sizeof(float) * count);
+    memcpy(copies[1], y, sizeof(float) * count);
+    memcpy(copies[2], out, sizeof(float) * count);
+    f_store_some(out, mapped(function, f_all(a), f_all(b), copies[0], copies[1], copies[2]), count);
+}
+
+INLINE void map_row(int function, float a, float b, const float *x, const float *y, float *out, int count) {
+    int i = 0;
+    for (; i + 16 <= count; i += 16) {
+        f_store(out + i, mapped(function, f_all(a), f_all(b), x + i, y + i, out + i));
+    }
+    if (i < count) {
+        map_rest(function, a, b, x + i, y + i, out + i, count - i);
+    }
+}
+
+static void map(int function, float a, float b, const float *x, const float *y, float *out, int width, int rows) {
+    for (int row = 0; row < rows; row++, x += width, out += width) {
+        switch (function) {
+#define MAP(F) case F: map_row(F, a, b, x, y, out, width); break;
+            MAP(MAP_SIGMOID) MAP(MAP_SILU) MAP(MAP_EXP) MAP(MAP_SQUARED_RELU) MAP(MAP_CLAMP) MAP(MAP_SOFT_CAP)
+            MAP(MAP_MULTIPLY) MAP(MAP_ADD_SCALED) MAP(MAP_ADD_PRODUCTS)
+#undef MAP
+            default: map_row(MAP_RMS_NORM, 1.0f / __builtin_sqrtf(sum_of_squares(x, width) / (float)width + a), b, x, y, out, width);
+        }
+    }
 }

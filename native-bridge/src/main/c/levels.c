@@ -116,3 +116,19 @@ int32_t shoal_attend(int32_t level, int32_t cache, const int64_t *pages, int64_t
 void shoal_gate(int32_t level, int32_t gelu, float *gates, const float *up, int32_t count) { TABLE[level]->gate(gelu, gates, up, count); }
 
 float shoal_sum_of_squares(int32_t level, const float *values, int32_t count) { return TABLE[level]->sum_of_squares(values, count); }
+
+void shoal_map(int32_t level, int32_t function, float a, float b, const float *x, const float *y, float *out, int32_t width, int32_t rows) {
+    TABLE[level]->map(function, a, b, x, y, out, width, rows);
+}
+
+void shoal_recur(int32_t level, int32_t delta_rule, int32_t tokens, int32_t heads, int32_t key_size, int32_t key_stride, int32_t value_size,
+                 const float *queries, const float *keys, const float *values, const float *decays, const float *strengths, float *state,
+                 float *out, void *scratch) {
+    struct recurrence r = {delta_rule, tokens, heads, key_size, key_stride, value_size, queries, keys, values, decays, strengths, state, out};
+    TABLE[level]->recur(r, scratch);
+}
+
+void shoal_multiply_cached(int32_t level, int32_t sums, int32_t halves, const int64_t *addresses, int32_t count, int32_t column,
+                           int32_t size, int32_t heads, int32_t stride, const float *in, float *out) {
+    TABLE[level]->multiply_cached(sums, halves, (struct cached_rows){addresses, count, column, size, heads, stride}, in, out);
+}

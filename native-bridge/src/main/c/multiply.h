@@ -4,10 +4,13 @@
 #include "floats.h"
 #include "pack.h"
 #include "panels.h"
+#include "recurrence.h"
 #include "rows.h"
 #include "shoal.h"
 
-#include "coded_products.h" /* builds on panels.h and rows.h */
+/* These build on the headers above. */
+#include "cached_rows.h"
+#include "coded_products.h"
 
 static void pack(const float *x, int width, int tokens, int from, int to, int powers, void *packed) {
     if (tokens < PANEL_TOKENS) {
@@ -106,4 +109,4 @@ static int multiply(int type, const uint8_t *w, int rows, int columns, const voi
 
 #define JOIN(a, b) a##b
 #define LEVEL_STRUCT(level) JOIN(level_, level)
-const struct level LEVEL_STRUCT(LEVEL) = {pack, multiply, attend, gate, sum_of_squares};
+const struct level LEVEL_STRUCT(LEVEL) = {pack, multiply, attend, gate, sum_of_squares, map, recur, multiply_cached};

@@ -132,6 +132,16 @@ INLINE struct eight_scales eight_scales_at(int type, int blocks, const uint8_t *
         s.scale = _mm256_movehdup_ps(_mm256_cvtph_ps(_mm_set1_epi32((int)word_at(p + 206))));
         s.halves[0] = _mm256_srai_epi32(_mm256_slli_epi32(both, 16), 16);
         s.halves[1] = _mm256_srai_epi32(both, 16);
+    } else if (type == Q2_K) {
+        __m256i both = _mm256_cvtepi16_epi32(load16(p)), fifteen = _mm256_set1_epi32(15);
+        __m256 pairs = _mm256_cvtph_ps(_mm_xor_si128(_mm_set1_epi32((int)word_at(p + 80)), _mm_set1_epi32(INT32_MIN)));
+        s.scale = _mm256_moveldup_ps(pairs);
+        s.constant = _mm256_movehdup_ps(pairs);
+#pragma GCC unroll 2
+        for (int half = 0; half < 2; half++) {
+            s.halves[half] = _mm256_and_si256(_mm256_srai_epi32(both, 8 * half), fifteen);
+            s.factors[half] = _mm256_and_si256(_mm256_srai_epi32(both, 8 * half + 4), fifteen);
+        }
     } else {
         struct scale one[8];
 #pragma GCC unroll 8

@@ -8,7 +8,7 @@
 #define EXPORT __attribute__((visibility("default")))
 
 /* Counts up when the meaning of an exported symbol changes; a library of another version is not used. */
-#define SHOAL_VERSION 2
+#define SHOAL_VERSION 3
 
 EXPORT int32_t shoal_version(void);
 
@@ -58,6 +58,43 @@ EXPORT void shoal_gate(int32_t level, int32_t gelu, float *gates, const float *u
 /* In the order of SumOrder.java. */
 EXPORT float shoal_sum_of_squares(int32_t level, const float *values, int32_t count);
 
+/* What shoal_map computes; ElementMap.java has the formulas. */
+enum {
+    MAP_SIGMOID, MAP_SILU, MAP_EXP, MAP_SQUARED_RELU, MAP_CLAMP, MAP_SOFT_CAP, MAP_MULTIPLY, MAP_ADD_SCALED, MAP_ADD_PRODUCTS, MAP_RMS_NORM
+};
+
+/* Computes rows of out, value by value. x has as many rows and y has one; both must be readable even if the function ignores them. */
+EXPORT void shoal_map(int32_t level, int32_t function, float a, float b, const float *x, const float *y, float *out, int32_t width,
+                      int32_t rows);
+
+/*
+ * What RecurrenceBlock.java says. The pointers are those of the head's first token. The next token's lie key_stride, heads, or
+ * heads * value_size floats further. value_size: a multiple of 16. scratch: (key_size + 1) * value_size floats.
+ */
+EXPORT void shoal_recur(int32_t level, int32_t delta_rule, int32_t tokens, int32_t heads, int32_t key_size, int32_t key_stride,
+                        int32_t value_size, const float *queries, const float *keys, const float *values, const float *decays,
+                        const float *strengths, float *state, float *out, void *scratch);
+
+/*
+ * HostOperations.scoreRows, or with sums HostOperations.sumRows, which adds to what out holds. halves: the rows are F16, not F32.
+ * size: a multiple of 16. stride: floats from one head's scores or shares to the next head's.
+ */
+EXPORT void shoal_multiply_cached(int32_t level, int32_t sums, int32_t halves, const int64_t *addresses, int32_t count, int32_t column,
+                                  int32_t size, int32_t heads, int32_t stride, const float *in, float *out);
+
+/* shoal_recur's arguments. */
+struct recurrence {
+    int delta_rule, tokens, heads, key_size, key_stride, value_size;
+    const float *queries, *keys, *values, *decays, *strengths;
+    float *state, *out;
+};
+
+/* shoal_multiply_cached's arguments. */
+struct cached_rows {
+    const int64_t *addresses;
+    int count, column, size, heads, stride;
+};
+
 /* shoal_attend's arguments. */
 struct attention {
     const int64_t *pages;
@@ -82,6 +119,9 @@ struct level {
     int (*attend)(int cache, const struct attention *block, float *scratch);
     void (*gate)(int gelu, float *gates, const float *up, int count);
     float (*sum_of_squares)(const float *values, int count);
+    void (*map)(int function, float a, float b, const float *x, const float *y, float *out, int width, int rows);
+    void (*recur)(struct recurrence r, float *scratch);
+    void (*multiply_cached)(int sums, int halves, struct cached_rows r, const float *in, float *out);
 };
 
 #endif
