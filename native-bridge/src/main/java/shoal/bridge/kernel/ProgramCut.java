@@ -66,9 +66,33 @@ public final class ProgramCut {
 
     /** The slots that a layer and those behind it need of the earlier ones. */
     public List<Slot> carriedInto(int layer) {
-        return liveBefore.get(start(layer)).stream()
-                .mapToObj(program.slots()::get)
-                .toList();
+        return liveAt(start(layer));
+    }
+
+    /** The index after the last operation that needs all tokens of a batch: it reads their ids, or writes the cache. */
+    public int afterLastCacheWrite() {
+        int end = program.body().size();
+        while (end > 0 && !needsAllTokens(program.body().get(end - 1))) {
+            end--;
+        }
+        return end;
+    }
+
+    private static boolean needsAllTokens(Op op) {
+        return switch (op) {
+            case Op.Embed _,
+                    RowOp.TokenIds _,
+                    Op.Store _,
+                    CacheOp.StoreRows _,
+                    CacheOp.WithHistory _,
+                    CacheOp.Recurrence _ -> true;
+            default -> false;
+        };
+    }
+
+    /** The slots that an operation of the body and those behind it need of the earlier ones. */
+    public List<Slot> liveAt(int operation) {
+        return liveBefore.get(operation).stream().mapToObj(program.slots()::get).toList();
     }
 
     /** Whether no later layer reads the cache of these first ones. */

@@ -225,7 +225,7 @@ final class KernelSymbols {
         };
     }
 
-    private static RuntimeException unexpected(Throwable failure) {
+    static RuntimeException unexpected(Throwable failure) {
         if (failure instanceof RuntimeException unchecked) {
             return unchecked;
         }

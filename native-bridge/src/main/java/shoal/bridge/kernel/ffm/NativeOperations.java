@@ -3,24 +3,29 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
+import shoal.bridge.kernel.host.CachedRows;
 import shoal.bridge.kernel.host.ComputePool;
+import shoal.bridge.kernel.host.ElementMap;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.host.RecurrenceBlock;
 import shoal.bridge.library.NativeLibrary;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Products of matrices, attention, gates and sums of squares in C, with the bits of the plain loops; everything else is done by other
- * operations.
+ * Products of matrices, attention, recurrences and element-wise functions in C, with the bits of the plain loops; everything else is
+ * done by other operations.
  */
 public final class NativeOperations implements HostOperations {
     static final Set<GgmlType> TYPES = EnumSet.of(
@@ -62,6 +67,7 @@ public final class NativeOperations implements HostOperations {
     private static final int PACK_TOKENS = 28;
 
     private final KernelSymbols symbols;
+    private final HybridSymbols hybrid;
     private final InstructionSet level;
     private final HostOperations others;
     private final long callProducts;
@@ -76,6 +82,7 @@ public final class NativeOperations implements HostOperations {
     public NativeOperations(
             NativeLibrary.Loaded library, InstructionSet level, HostOperations others, long callProducts) {
         symbols = new KernelSymbols(library);
+        hybrid = new HybridSymbols(library, level);
         this.level = level;
         this.others = others;
         this.callProducts = callProducts;
@@ -213,7 +220,7 @@ public final class NativeOperations implements HostOperations {
         Reference.reachabilityFence(sequence);
     }
 
-    private static MemorySegment slice(float[] values, int from) {
+    static MemorySegment slice(float[] values, int from) {
         return MemorySegment.ofArray(values).asSlice((long) Float.BYTES * from);
     }
 
@@ -227,6 +234,54 @@ public final class NativeOperations implements HostOperations {
                 }
             }
             case CLAMPED_SILU -> others.gate(gate, up, gating, from, to);
+        }
+    }
+
+    @Override
+    public void map(
+            ElementMap function,
+            float a,
+            float b,
+            float[] x,
+            int xAt,
+            float[] y,
+            int yAt,
+            float[] out,
+            int at,
+            int width,
+            int rows) {
+        Objects.checkFromIndexSize(xAt, width * rows, x.length);
+        Objects.checkFromIndexSize(yAt, width, y.length);
+        Objects.checkFromIndexSize(at, width * rows, out.length);
+        hybrid.map(function, a, b, x, xAt, y, yAt, out, at, width, rows);
+    }
+
+    @Override
+    public void recur(RecurrenceBlock block) {
+        int size = block.op().valueSize();
+        if (size % SumOrder.LANES != 0) {
+            others.recur(block);
+        } else {
+            hybrid.recur(block, scratch.get().room(Float.BYTES * (block.op().keySize() + 1L) * size));
+        }
+    }
+
+    @Override
+    public void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
+        if (size % SumOrder.LANES != 0) {
+            others.scoreRows(rows, column, size, queries, at, heads, scores);
+        } else {
+            hybrid.multiplyCached(false, rows, column, size, heads, scores, queries, at);
+        }
+    }
+
+    @Override
+    public void sumRows(CachedRows rows, int column, int size, float[] shares, int heads, float[] out, int at) {
+        if (size % SumOrder.LANES != 0) {
+            others.sumRows(rows, column, size, shares, heads, out, at);
+        } else {
+            Arrays.fill(out, at, at + heads * size, 0f);
+            hybrid.multiplyCached(true, rows, column, size, heads, shares, out, at);
         }
     }
 

@@ -20,6 +20,8 @@ import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.scalar.IQ4_NL;
+import shoal.bridge.kernel.scalar.MXFP4;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -37,6 +39,7 @@ final class SelfCheck {
     private static final int MOST_COLUMNS = 768;
     private static final int ELEMENTS = 39;
     private static final int ELEMENTS_ANSWER = 0x1f43_7c4b;
+    private static final int HYBRID_ANSWER = 0x5b31_5f27;
 
     private final HostOperations operations;
     private final ComputePool pool;
@@ -68,6 +71,9 @@ final class SelfCheck {
         }
         if (elements() != ELEMENTS_ANSWER) {
             return "gates or sums of squares are not what the plain loops give";
+        }
+        if (HybridCheck.hash(operations, values, HEAD, 7) != HYBRID_ANSWER) {
+            return "recurrences, latent attention or element-wise functions are not what the plain loops give";
         }
         for (CacheType type : CacheType.values()) {
             if (attention(type) != answer(type)) {

@@ -5,11 +5,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
-import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 
 /** Runs each chosen expert once, for all of its tokens. All layers share the scratch buffers. */
@@ -18,8 +19,14 @@ final class HostExperts {
     private record Layer(
             int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op.@Nullable Gating gating, float limit) {}
 
+    private record Work(Layer layer, Slot in, long[] order, int used, float[] parts) {}
+
     private record Purpose(String name, int width) {}
 
+    /** With fewer, one expert that many tokens choose would keep the other threads waiting. */
+    private static final int EXPERTS_PER_THREAD = 8;
+
+    private final Map<Thread, HostExperts> alone = new ConcurrentHashMap<>();
     private final Map<Purpose, HostBuffer> scratch = new HashMap<>();
     private final MatrixProducts products;
     private final HostSlots slots;
@@ -63,19 +70,21 @@ final class HostExperts {
         Arrays.setAll(order, i -> (long) choices[i / used * 2 * used + i % used] << Integer.SIZE | i);
         Arrays.sort(order);
         float[] parts = scratch("parts", hidden).overwrite(order.length);
-        HostBuffer gathered = scratch("gathered", hidden);
-        for (int first = 0, end = 0; first < order.length; first = end) {
-            int expert = (int) (order[first] >> Integer.SIZE);
-            while (end < order.length && order[end] >> Integer.SIZE == expert) {
-                end++;
-            }
-            float[] inputs = gathered.overwrite(end - first);
-            for (int i = first; i < end; i++) {
-                System.arraycopy(slots.read(in), (int) order[i] / used * hidden, inputs, (i - first) * hidden, hidden);
-            }
-            float[] results = feedForward(layer, expert, gathered, end - first);
-            for (int i = first; i < end; i++) {
-                System.arraycopy(results, (i - first) * hidden, parts, (int) order[i] * hidden, hidden);
+        int[] starts = IntStream.rangeClosed(0, order.length)
+                .filter(i -> i == 0 || i == order.length || order[i] >> Integer.SIZE != order[i - 1] >> Integer.SIZE)
+                .toArray();
+        var work = new Work(layer, in, order, used, parts);
+        int chosen = starts.length - 1;
+        if (rows == 1 ? chosen % pool.threads() == 0 : chosen >= EXPERTS_PER_THREAD * pool.threads()) {
+            // Threads that take whole experts meet once for the layer, and not several times for each expert.
+            pool.run(
+                    chosen,
+                    i -> alone.computeIfAbsent(
+                                    Thread.currentThread(), _ -> new HostExperts(slots, operations, new ComputePool(1)))
+                            .runExpert(work, starts[i], starts[i + 1]));
+        } else {
+            for (int i = 0; i < chosen; i++) {
+                runExpert(work, starts[i], starts[i + 1]);
             }
         }
         float[] sums = slots.overwrite(out, rows);
@@ -83,7 +92,7 @@ final class HostExperts {
             Arrays.fill(sums, from * hidden, to * hidden, 0f);
             for (int t = from; t < to; t++) {
                 for (int rank = 0; rank < used; rank++) {
-                    RowOperations.addScaled(
+                    operations.addScaled(
                             choices[(2 * t + 1) * used + rank],
                             parts,
                             (t * used + rank) * hidden,
@@ -95,6 +104,21 @@ final class HostExperts {
         });
     }
 
+    private void runExpert(Work work, int first, int end) {
+        int hidden = work.in().width();
+        long[] order = work.order();
+        HostBuffer gathered = scratch("gathered", hidden);
+        float[] inputs = gathered.overwrite(end - first);
+        for (int i = first; i < end; i++) {
+            System.arraycopy(
+                    slots.read(work.in()), (int) order[i] / work.used() * hidden, inputs, (i - first) * hidden, hidden);
+        }
+        float[] results = feedForward(work.layer(), (int) (order[first] >> Integer.SIZE), gathered, end - first);
+        for (int i = first; i < end; i++) {
+            System.arraycopy(results, (i - first) * hidden, work.parts(), (int) order[i] * hidden, hidden);
+        }
+    }
+
     private float[] feedForward(Layer layer, int expert, HostBuffer in, int rows) {
         int width = layer.down().weights().columns();
         int stride = layer.up().weights().rows() / layer.experts();
@@ -103,7 +127,7 @@ final class HostExperts {
         Op.Gating gating = layer.gating();
         if (gating == null) {
             products.multiply(List.of(product(layer.up(), expert * stride, inner)), in, rows);
-            operations.apply(RowOp.Function.SQUARED_RELU, 0, 0, inner.change(), 0, size);
+            operations.map(ElementMap.SQUARED_RELU, 0, 0, inner.change(), 0, size);
         } else {
             HostBuffer up = scratch("up", width);
             products.multiply(
@@ -114,8 +138,8 @@ final class HostExperts {
                     rows);
             float[] gates = inner.change();
             if (Float.isFinite(layer.limit())) {
-                operations.apply(RowOp.Function.CLAMP, Float.NEGATIVE_INFINITY, layer.limit(), gates, 0, size);
-                operations.apply(RowOp.Function.CLAMP, -layer.limit(), layer.limit(), up.change(), 0, size);
+                operations.map(ElementMap.CLAMP, Float.NEGATIVE_INFINITY, layer.limit(), gates, 0, size);
+                operations.map(ElementMap.CLAMP, -layer.limit(), layer.limit(), up.change(), 0, size);
             }
             pool.ranges(
                     size, pool.pieces(8L * size), (from, to) -> operations.gate(gates, up.values(), gating, from, to));

@@ -2,7 +2,6 @@ package shoal.bridge.kernel.host;
 
 import java.util.Set;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.RowOp;
 import shoal.codec.gguf.GgmlType;
 
 /** The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all are stateless. */
@@ -57,9 +56,35 @@ public interface HostOperations {
     /** gate[i] = gating of gate[i] and up[i], for i of from..to-1. */
     void gate(float[] gate, float[] up, Op.Gating gating, int from, int to);
 
-    /** Computes {@link RowOp.Apply} for values from..to-1. */
-    default void apply(RowOp.Function function, float a, float b, float[] values, int from, int to) {
-        PlainLoops.apply(function, a, b, values, from, to);
+    /** Maps rows of out from at on. x has as many rows and y has one; both must be long enough even if the function ignores them. */
+    default void map(
+            ElementMap function,
+            float a,
+            float b,
+            float[] x,
+            int xAt,
+            float[] y,
+            int yAt,
+            float[] out,
+            int at,
+            int width,
+            int rows) {
+        for (int row = 0; row < rows; row++) {
+            int from = xAt + row * width;
+            float factor = function == ElementMap.RMS_NORM
+                    ? 1f / (float) Math.sqrt(sumOfSquares(x, from, width) / width + a)
+                    : a;
+            PlainLoops.map(function, factor, b, x, from, y, yAt, out, at + row * width, width);
+        }
+    }
+
+    /** Maps values from..to-1 by a function that reads neither x nor y. */
+    default void map(ElementMap function, float a, float b, float[] values, int from, int to) {
+        map(function, a, b, values, from, values, from, values, from, to - from, 1);
+    }
+
+    default void addScaled(float factor, float[] term, int from, float[] sum, int at, int count) {
+        map(ElementMap.ADD_SCALED, factor, 0, term, from, term, from, sum, at, count, 1);
     }
 
     /** Sums over a key are made in rising order, by fused multiply-add. */

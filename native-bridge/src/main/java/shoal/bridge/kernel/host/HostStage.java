@@ -47,7 +47,7 @@ final class HostStage implements CompiledStage {
     private final RowAttention rowAttention;
     private final ProgramCut cut;
 
-    /** Layers from this one on write no cache, so they run only for the tokens whose logits are wanted. */
+    /** Operations from this one on write no cache, so they run only for the tokens whose logits are wanted. */
     private final int firstReadOnly;
 
     HostStage(StageProgram program, HostOperations operations, ComputePool pool) {
@@ -69,9 +69,9 @@ final class HostStage implements CompiledStage {
         states = new StateOperations(cache, slots, operations, pool);
         rowAttention = new RowAttention(program.cache(), slots, operations, pool);
         cut = new ProgramCut(program);
-        List<CachePart> parts = program.cache().parts();
-        boolean skips = program.givesLogits() && !needsWholeTexts && program.finalStates() == null && !parts.isEmpty();
-        firstReadOnly = skips ? parts.getLast().layer() + 1 : program.cache().layers();
+        firstReadOnly = program.givesLogits() && !needsWholeTexts
+                ? cut.afterLastCacheWrite()
+                : program.body().size();
     }
 
     @Override
@@ -97,7 +97,9 @@ final class HostStage implements CompiledStage {
         }
         BatchRows rows = start(batch);
         try {
-            if (firstReadOnly < program.cache().layers()) {
+            if (firstReadOnly < program.body().size()
+                    && batch.finalStates() == null
+                    && rows.count() > Math.max(1, batch.logitRows().length)) {
                 runWithFewerRows(batch, rows);
             } else {
                 compute(program.body(), rows.count(), batch, rows);
@@ -109,13 +111,13 @@ final class HostStage implements CompiledStage {
     }
 
     private void runWithFewerRows(StageBatch batch, BatchRows rows) {
-        int at = cut.start(firstReadOnly);
+        int at = firstReadOnly;
         compute(program.body().subList(0, at), rows.count(), batch, rows);
         int[] wanted = batch.logitRows();
         if (wanted.length == 0) {
             return;
         }
-        cut.carriedInto(firstReadOnly).forEach(slot -> select(buffer(slot), buffer(slot), wanted));
+        cut.liveAt(at).forEach(slot -> select(buffer(slot), buffer(slot), wanted));
         rows.keep(wanted);
         ropes.forget();
         compute(program.body().subList(at, program.body().size()), wanted.length, batch, rows);
@@ -315,16 +317,21 @@ final class HostStage implements CompiledStage {
 
     private void rmsNorm(float[] in, int rows, float[] weight, float epsilon, float[] out) {
         int width = weight.length;
-        pool.ranges(rows, pool.pieces((long) rows * width), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                int base = t * width;
-                float mean = operations.sumOfSquares(in, base, width) / width;
-                float scale = 1f / (float) Math.sqrt(mean + epsilon);
-                for (int c = 0; c < width; c++) {
-                    out[base + c] = in[base + c] * scale * weight[c];
-                }
-            }
-        });
+        pool.ranges(
+                rows,
+                pool.pieces((long) rows * width),
+                (from, to) -> operations.map(
+                        ElementMap.RMS_NORM,
+                        epsilon,
+                        0,
+                        in,
+                        from * width,
+                        weight,
+                        0,
+                        out,
+                        from * width,
+                        width,
+                        to - from));
     }
 
     private void layerNorm(Op.LayerNorm norm, int rows) {
@@ -409,11 +416,10 @@ final class HostStage implements CompiledStage {
     }
 
     private void softCap(float[] values, int size, float cap) {
-        pool.ranges(size, pool.pieces(8L * size), (from, to) -> {
-            for (int i = from; i < to; i++) {
-                values[i] = cap * Exponential.tanh(values[i] / cap);
-            }
-        });
+        pool.ranges(
+                size,
+                pool.pieces(8L * size),
+                (from, to) -> operations.map(ElementMap.SOFT_CAP, cap, 0, values, from, to));
     }
 
     private void add(float[] term, float[] sum, int size) {
@@ -424,12 +430,10 @@ final class HostStage implements CompiledStage {
         });
     }
 
-    private static void addGated(float[] term, float[] gate, float[] sum, int rows, int width) {
+    private void addGated(float[] term, float[] gate, float[] sum, int rows, int width) {
         for (int t = 0; t < rows; t++) {
             float share = 1f / (1f + Exponential.exp(-gate[t]));
-            for (int c = 0; c < width; c++) {
-                sum[t * width + c] = Math.fma(share, term[t * width + c], sum[t * width + c]);
-            }
+            operations.addScaled(share, term, t * width, sum, t * width, width);
         }
     }
 

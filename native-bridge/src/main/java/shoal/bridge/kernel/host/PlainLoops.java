@@ -4,7 +4,6 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.SumOrder;
 
 /** The defaults of {@link HostOperations}. They define the bits that faster kernels must give. */
@@ -13,20 +12,56 @@ final class PlainLoops {
 
     private PlainLoops() {}
 
-    static void apply(RowOp.Function function, float a, float b, float[] values, int from, int to) {
-        for (int i = from; i < to; i++) {
-            float x = values[i];
-            values[i] = switch (function) {
-                case LINEAR -> a * x + b;
-                case SIGMOID -> a / (1f + Exponential.exp(-x)) + b;
-                case SILU -> Exponential.silu(x);
-                case SOFTPLUS -> Exponential.softplus(x);
-                case EXP -> Exponential.exp(x);
-                case SQUARED_RELU -> x < 0 ? 0 : x * x;
-                case CLAMP -> Math.min(Math.max(x, a), b);
-                case SIGNED_ROOT -> Math.signum(x) * (float) Math.sqrt(Math.max(Math.abs(x), a));
-            };
+    static void map(
+            ElementMap function,
+            float a,
+            float b,
+            float[] x,
+            int xAt,
+            float[] y,
+            int yAt,
+            float[] out,
+            int at,
+            int count) {
+        switch (function) {
+            case MULTIPLY -> {
+                for (int c = 0; c < count; c++) {
+                    out[at + c] *= x[xAt + c];
+                }
+            }
+            case ADD_SCALED -> {
+                for (int c = 0; c < count; c++) {
+                    out[at + c] = Math.fma(a, x[xAt + c], out[at + c]);
+                }
+            }
+            case ADD_PRODUCTS -> {
+                for (int c = 0; c < count; c++) {
+                    out[at + c] = Math.fma(x[xAt + c], y[yAt + c], out[at + c]);
+                }
+            }
+            case RMS_NORM -> {
+                for (int c = 0; c < count; c++) {
+                    out[at + c] = x[xAt + c] * a * y[yAt + c];
+                }
+            }
+            default -> {
+                for (int c = 0; c < count; c++) {
+                    out[at + c] = unary(function, a, b, out[at + c]);
+                }
+            }
         }
+    }
+
+    private static float unary(ElementMap function, float a, float b, float v) {
+        return switch (function) {
+            case SIGMOID -> a / (1f + Exponential.exp(-v)) + b;
+            case SILU -> Exponential.silu(v);
+            case EXP -> Exponential.exp(v);
+            case SQUARED_RELU -> v < 0 ? 0 : v * v;
+            case CLAMP -> v < a ? a : b < v ? b : v;
+            case SOFT_CAP -> a * Exponential.tanh(v / a);
+            default -> throw new IllegalArgumentException(function + " reads other values");
+        };
     }
 
     /** Replaces values by the softmax of their scaled selves. A sink takes a share too; minus infinity takes none. */

@@ -4,6 +4,7 @@ import java.util.Arrays;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Slot;
 
 /** Latent and sparse attention, whose cache has {@link CachePart.Kind#ROWS}. */
@@ -141,7 +142,7 @@ final class RowAttention {
         operations.scoreRows(
                 own.seen, kvHead * keySize, keySize, slots.read(op.queries()), query * keySize, heads, scores);
         for (int head = 0; head < heads; head++) {
-            PlainLoops.softmax(
+            softmax(
                     scores,
                     head * count,
                     count,
@@ -150,6 +151,22 @@ final class RowAttention {
         }
         operations.sumRows(
                 own.seen, op.valuesAt() + kvHead * valueSize, valueSize, scores, heads, out, query * valueSize);
+    }
+
+    /** As {@link PlainLoops#softmax}, by the kernels' vector loops. */
+    private void softmax(float[] scores, int at, int count, float scale, float sink) {
+        float max = sink;
+        for (int i = at; i < at + count; i++) {
+            max = Math.max(max, scores[i] * scale);
+        }
+        for (int i = at; i < at + count; i++) {
+            scores[i] = scores[i] * scale - max;
+        }
+        operations.map(ElementMap.EXP, 0, 0, scores, at, at + count);
+        float inverse = 1f / (operations.sum(scores, at, count) + Exponential.exp(sink - max));
+        for (int i = at; i < at + count; i++) {
+            scores[i] *= inverse;
+        }
     }
 
     private void findRows(CacheOp.AttendRows op, BatchRows rows, int row, Scratch own) {

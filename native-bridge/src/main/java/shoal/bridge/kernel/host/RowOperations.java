@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.function.ObjIntConsumer;
+import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
@@ -27,10 +28,7 @@ final class RowOperations {
             case RowOp.Apply op -> {
                 float[] values = slots.change(op.values());
                 int size = rows * op.values().width();
-                pool.ranges(
-                        size,
-                        pool.pieces(8L * size),
-                        (from, to) -> operations.apply(op.function(), op.a(), op.b(), values, from, to));
+                pool.ranges(size, pool.pieces(8L * size), (from, to) -> apply(op, values, from, to));
             }
             case RowOp.Multiply(Slot factors, Slot slot) ->
                 change(
@@ -87,6 +85,31 @@ final class RowOperations {
         });
     }
 
+    private void apply(RowOp.Apply op, float[] values, int from, int to) {
+        switch (op.function()) {
+            case SIGMOID -> operations.map(ElementMap.SIGMOID, op.a(), op.b(), values, from, to);
+            case SILU -> operations.map(ElementMap.SILU, op.a(), op.b(), values, from, to);
+            case EXP -> operations.map(ElementMap.EXP, op.a(), op.b(), values, from, to);
+            case SQUARED_RELU -> operations.map(ElementMap.SQUARED_RELU, op.a(), op.b(), values, from, to);
+            case CLAMP -> operations.map(ElementMap.CLAMP, op.a(), op.b(), values, from, to);
+            case LINEAR -> {
+                for (int i = from; i < to; i++) {
+                    values[i] = op.a() * values[i] + op.b();
+                }
+            }
+            case SOFTPLUS -> {
+                for (int i = from; i < to; i++) {
+                    values[i] = Exponential.softplus(values[i]);
+                }
+            }
+            case SIGNED_ROOT -> {
+                for (int i = from; i < to; i++) {
+                    values[i] = Math.signum(values[i]) * (float) Math.sqrt(Math.max(Math.abs(values[i]), op.a()));
+                }
+            }
+        }
+    }
+
     private void gather(RowOp.Gather op, float[] out, int row) {
         int at = row * op.out().width();
         for (int run = 0; run < op.runs(); run++) {
@@ -98,11 +121,9 @@ final class RowOperations {
         }
     }
 
-    private static void multiply(float[] factors, int from, int count, float[] values, int at, int width) {
+    private void multiply(float[] factors, int from, int count, float[] values, int at, int width) {
         if (count == width) {
-            for (int c = 0; c < width; c++) {
-                values[at + c] *= factors[from + c];
-            }
+            operations.map(ElementMap.MULTIPLY, 0, 0, factors, from, factors, from, values, at, width, 1);
         } else {
             for (int run = 0, size = width / count; run < count; run++) {
                 scale(factors[from + run], values, at + run * size, size);
@@ -116,7 +137,7 @@ final class RowOperations {
         }
     }
 
-    private static void affine(RowOp.Affine op, float[] values, int row) {
+    private void affine(RowOp.Affine op, float[] values, int row) {
         int width = op.values().width();
         float[] weight = op.weight();
         float[] bias = op.bias();
@@ -135,7 +156,7 @@ final class RowOperations {
         Arrays.fill(out, row * targets * size, (row + 1) * targets * size, 0f);
         for (int j = 0; j < targets; j++) {
             for (int i = row * sources; i < (row + 1) * sources; i++) {
-                addScaled(
+                operations.addScaled(
                         slots.read(op.shares())[i * targets + j],
                         slots.read(op.in()),
                         i * size,
@@ -146,17 +167,13 @@ final class RowOperations {
         }
     }
 
-    static void addScaled(float factor, float[] term, int from, float[] sum, int at, int count) {
-        for (int c = 0; c < count; c++) {
-            sum[at + c] = Math.fma(factor, term[from + c], sum[at + c]);
-        }
-    }
-
     private static void sinkhorn(RowOp.Sinkhorn op, float[] values, int at) {
         int side = op.side();
         for (int row = at; row < at + side * side; row += side) {
             PlainLoops.softmax(values, row, side, 1f, Float.NEGATIVE_INFINITY);
-            PlainLoops.apply(RowOp.Function.LINEAR, 1f, op.epsilon(), values, row, row + side);
+            for (int i = row; i < row + side; i++) {
+                values[i] += op.epsilon();
+            }
         }
         for (int pass = 1; pass < 2 * op.iterations(); pass++) {
             int along = pass % 2 == 1 ? side : 1;

@@ -123,10 +123,23 @@ final class StateOperations {
                     System.arraycopy(bias, 0, out, at, width);
                 }
                 for (int tap = 0; tap < op.taps(); tap++) {
-                    read(op, rows.owner(t), rows.position(t) - (op.taps() - 1 - tap) * op.dilation(), row);
-                    for (int c = 0; c < width; c++) {
-                        out[at + c] = Math.fma(row[c], kernel[tap * width + c], out[at + c]);
+                    int back = (op.taps() - 1 - tap) * op.dilation();
+                    boolean inBatch = t - back >= rows.owner(t).firstRow();
+                    if (!inBatch) {
+                        read(op, rows.owner(t), rows.position(t) - back, row);
                     }
+                    operations.map(
+                            ElementMap.ADD_PRODUCTS,
+                            0,
+                            0,
+                            inBatch ? slots.read(op.in()) : row,
+                            inBatch ? (t - back) * width : 0,
+                            kernel,
+                            tap * width,
+                            out,
+                            at,
+                            width,
+                            1);
                 }
             }
         });

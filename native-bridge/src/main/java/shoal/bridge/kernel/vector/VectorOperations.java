@@ -11,6 +11,7 @@ import jdk.incubator.vector.FloatVector;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
+import shoal.bridge.kernel.host.CachedRows;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
@@ -142,6 +143,33 @@ public final class VectorOperations implements HostOperations {
             case CLAMPED_SILU -> whole = from;
         }
         scalar.gate(gate, up, gating, whole, to);
+    }
+
+    @Override
+    public void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
+        if (size % LANES != 0) {
+            scalar.scoreRows(rows, column, size, queries, at, heads, scores);
+            return;
+        }
+        float[] key = new float[size];
+        float[] lanes = new float[LANES];
+        for (int row = 0; row < rows.count(); row++) {
+            rows.read(row, column, key);
+            for (int head = 0; head < heads; head++) {
+                scores[head * rows.count() + row] = dot(key, queries, at + head * size, lanes);
+            }
+        }
+    }
+
+    private static float dot(float[] key, float[] queries, int at, float[] lanes) {
+        for (int group = 0; group < GROUPS; group++) {
+            FloatVector sum = FloatVector.zero(FLOATS);
+            for (int c = group * WIDTH; c < key.length; c += LANES) {
+                sum = FloatVector.fromArray(FLOATS, key, c).fma(FloatVector.fromArray(FLOATS, queries, at + c), sum);
+            }
+            sum.intoArray(lanes, group * WIDTH);
+        }
+        return SumOrder.tree(lanes, 0);
     }
 
     private static void silu(float[] gate, float[] up, int from, int to) {
