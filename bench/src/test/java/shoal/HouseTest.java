@@ -100,6 +100,7 @@ class HouseTest {
         may("bridge.model.sampling", "bridge.kernel", "bridge.model.text", "bridge.model.text.grammar", "codec.wire");
         may(
                 "bridge.generate",
+                "codec.pipeline",
                 "bridge.model",
                 "bridge.model.arch",
                 "bridge.model.text",
@@ -174,6 +175,7 @@ class HouseTest {
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");
         may(
                 "verticles.inferencestage",
+                "bridge.generate",
                 "codec.command",
                 "codec.gguf",
                 "codec.pipeline",

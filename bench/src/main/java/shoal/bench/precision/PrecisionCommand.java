@@ -113,11 +113,14 @@ public final class PrecisionCommand extends BenchCommand {
             throw new IllegalArgumentException("rows of " + width + " values are not whole blocks");
         }
         progress(type + " between stages, KV cache " + types.cache());
-        var codec = new ActivationCodec(width);
+
         var pipeline = new Perplexity.Pipeline(stages, (values, rows) -> {
-            var wire = MemorySegment.ofArray(new byte[rows * type.sizeBytes(width)]);
-            codec.encode(type, values, rows, wire);
-            codec.decode(type, wire, rows, values);
+            int rowWidth = (int) (values.byteSize() / Float.BYTES / rows); // It can differ from cut to cut.
+            ActivationType sent = type.fits(rowWidth) ? type : ActivationType.F16_SCALED;
+            var codec = new ActivationCodec(rowWidth);
+            var wire = MemorySegment.ofArray(new byte[rows * sent.sizeBytes(rowWidth)]);
+            codec.encode(sent, values, rows, wire);
+            codec.decode(sent, wire, rows, values);
         });
         var settings = new StageSettings(kernels, ModelConfig.MAX_CONTEXT, types.cache());
         return Perplexity.of(file, settings, pipeline, words, context, chunks, _ -> {});

@@ -8,7 +8,7 @@ import shoal.codec.wire.BatchHead;
 /**
  * What the stages of a pipeline need and offer beyond pages of keys and values.
  *
- * @param rooms of each stage, if the memory of any cannot be cut at every position; otherwise empty
+ * @param rooms of each stage; the list is emptied if none of them takes snapshots
  * @param mostTokens that fit one frame at the widest cut
  * @param draftBlock whether the last stage can guess tokens ahead
  */
@@ -16,7 +16,7 @@ public record StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) 
     public static final StageTraits PLAIN = new StageTraits(List.of(), BatchHead.MAX_TOKENS, false);
 
     public StageTraits {
-        rooms = List.copyOf(rooms);
+        rooms = rooms.stream().anyMatch(room -> room.snapshotPages() > 0) ? List.copyOf(rooms) : List.of();
         requireRange("tokens of a frame", mostTokens, Sequence.MOST_CATCH_UP, BatchHead.MAX_TOKENS);
     }
 

@@ -9,7 +9,8 @@ import shoal.codec.wire.Sampling;
  *
  * @param maxTokens at most so many
  * @param stop texts before which the generation ends
- * @param drafter proposes tokens that are checked together; the result is the same without. Null for none
+ * @param drafter proposes tokens that are checked together; the result is the same without. Null for the model's own draft block,
+ *     if it has one
  * @param contextShift whether to go on when the context is full: then the prompt's first token and the later half of the others are
  *     read anew as a shorter context
  */

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
@@ -25,6 +27,8 @@ import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.pipeline.DraftDepth;
+import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.TokenLogprob;
@@ -46,11 +50,17 @@ public final class LocalGenerator implements AutoCloseable {
     private final Tokenizer tokenizer;
     private final List<Stage> stages;
     private final int chunk;
+    private final @Nullable DraftBlock draftBlock;
+    private final DraftDepth draftDepth = new DraftDepth();
+    private final boolean needsSnapshots;
+    private int mostSnapshots = SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED;
 
     private LocalGenerator(Tokenizer tokenizer, List<Stage> stages, int chunk) {
         this.tokenizer = tokenizer;
         this.stages = stages;
         this.chunk = chunk;
+        draftBlock = DraftBlock.of(stages.getLast());
+        needsSnapshots = stages.stream().anyMatch(stage -> stage.memory().snapshotBytes() > 0);
     }
 
     /** All layers in one stage. @throws shoal.codec.base.MalformedException as {@link Architectures#open} does */
@@ -112,12 +122,29 @@ public final class LocalGenerator implements AutoCloseable {
         }
     }
 
+    /** As {@link Stage#passedOver}. */
+    public List<String> passedOver() {
+        return stages.getLast().passedOver();
+    }
+
     /** Which layers run where, if that is not all on what was asked for first; else empty. */
     public String placement() {
         return stages.stream()
                 .map(Stage::placement)
                 .filter(place -> !place.isEmpty())
                 .collect(Collectors.joining("; "));
+    }
+
+    /** Bounds the snapshots of each context. With fewer of them, drafts are shorter and more of a changed prompt is read again. */
+    public void limitSnapshots(long most) {
+        mostSnapshots = Math.clamp(most, SnapshotPlan.RESERVED, SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED);
+    }
+
+    /** The most tokens that a context can take back one by one. */
+    int longestDraft() {
+        return needsSnapshots
+                ? Math.clamp(mostSnapshots - SnapshotPlan.RESERVED, 1, SnapshotPlan.MOST_DRAFTED)
+                : LONGEST_DRAFT;
     }
 
     public Tokenizer tokenizer() {
@@ -139,7 +166,7 @@ public final class LocalGenerator implements AutoCloseable {
 
     /** As {@link #generate(GenerationRequest, Context, Listener)}, in a context of its own. */
     public Generation generate(GenerationRequest request, Listener listener) {
-        try (Context context = openContext()) {
+        try (var context = new Context(false)) {
             return generate(request, context, listener);
         }
     }
@@ -157,14 +184,14 @@ public final class LocalGenerator implements AutoCloseable {
 
     /** Keys and values of a sequence, kept from one prompt to the next; the caller closes it. */
     public Context openContext() {
-        return new Context();
+        return new Context(true);
     }
 
     /** The logits behind the last of these tokens. */
     public float[] logits(int[] tokens) {
         requireRoom(tokens.length, 0);
-        try (Context context = openContext()) {
-            return context.logitsBehind(tokens);
+        try (var context = new Context(false)) {
+            return context.logitsBehind(tokens, tokens.length);
         }
     }
 
@@ -198,6 +225,7 @@ public final class LocalGenerator implements AutoCloseable {
         private final Context context;
         private final Listener listener;
         private final Sampler sampler;
+        private final Sampler guessing;
 
         /** How many of a row's highest logits the last stage picks, since they decide alone; 0 for all logits. */
         private final int picks;
@@ -228,6 +256,8 @@ public final class LocalGenerator implements AutoCloseable {
             this.context = context;
             this.listener = listener;
             this.sampler = Sampler.of(request.sampling(), tokenizer);
+            this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(request.sampling());
+            context.useDraftBlock(request.drafter() == null);
             Stage last = stages.getLast();
             int deciding = Math.min(sampler.deciding(), last.outputWidth());
             this.picks = deciding <= last.mostPicks() ? deciding : 0;
@@ -246,16 +276,20 @@ public final class LocalGenerator implements AutoCloseable {
                 if (windowSize >= contextLength() && tokens.size() > 0 && request.contextShift()) {
                     shift();
                 }
+                int asked = draftDepth.depth();
+                long begun = System.nanoTime();
                 int[] draft = draft(windowSize);
                 makeRoom(draft.length + 1);
                 System.arraycopy(draft, 0, window, windowSize, draft.length);
-                MemorySegment output =
-                        context.run(window, windowSize + draft.length, 1 + draft.length, picks, listener::wantsMore);
+                MemorySegment output = context.run(
+                        window, windowSize, windowSize + draft.length, 1 + draft.length, picks, listener::wantsMore);
                 if (output == null) {
                     stop = Generation.Stop.CANCELLED;
                     break;
                 }
                 drafted += draft.length;
+                long nanos = System.nanoTime() - begun;
+                boolean measures = context.blockText != null && !tokens.isEmpty();
                 int right = 0;
                 for (int row = 0; row <= draft.length; row++) {
                     int token = take(output, row);
@@ -269,6 +303,9 @@ public final class LocalGenerator implements AutoCloseable {
                     right++;
                 }
                 accepted += right;
+                if (measures) {
+                    draftDepth.learn(asked, right, nanos);
+                }
                 reach = right == draft.length ? Math.min(LONGEST_DRAFT, 2 * reach) : Math.max(1, right + 1);
             }
             String rest = stops.next(detokenizer.end());
@@ -292,13 +329,19 @@ public final class LocalGenerator implements AutoCloseable {
 
         private int[] draft(int windowSize) {
             Drafter drafter = request.drafter();
-            if (drafter == null || tokens.isEmpty()) {
+            DraftBlock.Text block = context.blockText;
+            // The context shifts as soon as it is full, also behind a draft that is all right.
+            int room = Math.min(contextLength() - windowSize, request.maxTokens() - tokens.size()) - 1;
+            int most = Math.clamp(room, 0, longestDraft());
+            if (tokens.isEmpty()) {
                 return new int[0];
             }
-            int most = Math.min(reach, request.maxTokens() - tokens.size() - 1);
-            // The context shifts as soon as it is full, also behind a draft that is all right.
-            int room = contextLength() - windowSize - 1;
-            return drafter.draft(history, Math.max(0, Math.min(most, room)));
+            if (drafter != null) {
+                return drafter.draft(history, Math.min(reach, most));
+            }
+            return block == null
+                    ? new int[0]
+                    : block.guess(windowSize - 1, window[windowSize - 1], Math.min(draftDepth.depth(), most), guessing);
         }
 
         private SampledToken sample(MemorySegment output, int row) {
@@ -349,18 +392,40 @@ public final class LocalGenerator implements AutoCloseable {
         private MemorySegment[] outputs = new MemorySegment[0];
         private float[] lastRow = new float[0];
 
-        private Context() {
+        private final SnapshotPlan plan = new SnapshotPlan();
+        private DraftBlock.@Nullable Text blockText;
+        private long computed;
+
+        /** Whether further prompts may follow. Otherwise only drafts need snapshots. */
+        private final boolean lasting;
+
+        private Context(boolean lasting) {
+            this.lasting = lasting;
             for (Stage stage : stages) {
                 sequences.add(stage.openSequence());
             }
         }
 
-        /** The logits behind the last of these tokens; valid until the next call. */
-        float[] logitsBehind(int[] tokens) {
+        /** Positions that have passed the stages, those that were read again included. */
+        long computedPositions() {
+            return computed;
+        }
+
+        private void useDraftBlock(boolean use) {
+            if (use && blockText == null && draftBlock != null) {
+                blockText = draftBlock.open();
+            } else if (!use && blockText != null) {
+                blockText.close();
+                blockText = null;
+            }
+        }
+
+        /** The logits behind the last of these tokens; valid until the next call. @param sure as for {@link #run} */
+        float[] logitsBehind(int[] tokens, int sure) {
             if (lastRow.length == 0) {
                 lastRow = new float[stages.getLast().outputWidth()];
             }
-            copyRow(Objects.requireNonNull(run(tokens, tokens.length, 1, 0, () -> true)), 0, lastRow);
+            copyRow(Objects.requireNonNull(run(tokens, sure, tokens.length, 1, 0, () -> true)), 0, lastRow);
             return lastRow;
         }
 
@@ -368,36 +433,68 @@ public final class LocalGenerator implements AutoCloseable {
          * What is wanted behind each of the last rows of the first count tokens, row after row; valid until the next call. Only those
          * are computed that the context does not hold.
          *
+         * @param sure how many of the tokens are no guesses; each later one can be taken back
          * @param picks of a row's highest logits, as {@link TopLogits}; 0 for whole rows
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable MemorySegment run(int[] tokens, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             int firstRow = count - rows;
             int same = Arrays.mismatch(held, 0, heldCount, tokens, 0, count);
-            int from = Math.min(same < 0 ? count : same, firstRow);
+            int common = Math.min(same < 0 ? count : same, firstRow);
+            int from = resumePoint(common);
+            if (needsSnapshots && lasting && sure - from > 2) { // A step of an answer adds at most two sure tokens.
+                plan.aim(tokens, sure, tokenizer.endOfGeneration(), from, common);
+            }
             heldCount = from; // if it fails behind here, this much is sure
             while (from < firstRow && (rows > 1 || count - from > chunk)) {
                 if (!goesOn.getAsBoolean()) {
                     return null;
                 }
                 int to = Math.min(from + chunk, firstRow);
-                runChunk(tokens, from, to, Batch.Wanted.NONE, 0);
+                runChunk(tokens, sure, from, to, Batch.Wanted.NONE, 0);
                 from = to;
             }
-            runChunk(tokens, from, count, rows == 1 ? Batch.Wanted.LAST : Batch.Wanted.ALL, picks);
+            runChunk(tokens, sure, from, count, rows == 1 ? Batch.Wanted.LAST : Batch.Wanted.ALL, picks);
             return outputs[stages.size() - 1];
         }
 
-        private void runChunk(int[] tokens, int from, int to, Batch.Wanted wanted, int picks) {
+        /** After a failure the stages differ, so each is asked until all agree. */
+        private int resumePoint(int position) {
+            int point = position;
+            for (int i = 0; i < sequences.size(); i++) {
+                point = sequences.get(i).resumePoint(point);
+            }
+            return point == position ? point : resumePoint(point);
+        }
+
+        private List<Integer> snapshots(int sure, int from, int to) {
+            List<Integer> wanted = lasting
+                    ? plan.wanted(Math.min(from, sure), Math.min(to, sure), Math.min(from, sure), sure)
+                    : List.of();
+            List<Integer> lengths = Stream.concat(IntStream.range(sure, to).boxed(), wanted.stream())
+                    .distinct()
+                    .limit(mostSnapshots)
+                    .sorted()
+                    .toList();
+            plan.hold(lengths);
+            return lengths;
+        }
+
+        private void runChunk(int[] tokens, int sure, int from, int to, Batch.Wanted wanted, int picks) {
+            List<Integer> snapshots = needsSnapshots ? snapshots(sure, from, to) : List.of();
             Batch.Input input = new Batch.Input.Tokens(Arrays.copyOfRange(tokens, from, to));
             if (outputs.length == 0) {
                 outputs = new MemorySegment[stages.size()];
                 Arrays.fill(outputs, MemorySegment.NULL);
             }
             for (int i = 0; i < stages.size(); i++) {
-                Batch batch =
-                        new Batch(List.of(new Batch.Slice(sequences.get(i), from, to - from, wanted, picks)), input);
+                var slice = new Batch.Slice(sequences.get(i), from, to - from, wanted, picks);
+                Snapshots.dropOthers(slice, snapshots);
+                var batch = new Batch(List.of(Snapshots.taking(slice, snapshots)), input);
+                if (draftBlock != null && blockText != null && stages.get(i).isLast()) {
+                    batch = draftBlock.observing(batch);
+                }
                 long bytes = stages.get(i).outputBytes(batch);
                 if (outputs[i].byteSize() < bytes) {
                     outputs[i] = MemorySegment.ofArray(new float[Math.toIntExact(bytes / Float.BYTES)]);
@@ -405,6 +502,10 @@ public final class LocalGenerator implements AutoCloseable {
                 stages.get(i).run(batch, outputs[i]);
                 input = new Batch.Input.Activations(outputs[i]);
             }
+            if (blockText != null) {
+                blockText.follow(from, to - from, 0);
+            }
+            computed += to - from;
             if (held.length < to) {
                 held = Arrays.copyOf(held, 2 * to);
             }
@@ -414,6 +515,7 @@ public final class LocalGenerator implements AutoCloseable {
 
         @Override
         public void close() {
+            useDraftBlock(false);
             sequences.forEach(SequenceMemory::close);
         }
     }

@@ -67,12 +67,12 @@ public final class ModelDrafter implements Drafter {
             return new int[0];
         }
         int size = history.size();
-        int possible = Math.min(most, model.contextLength() - size);
+        int possible = Math.min(Math.min(most, model.longestDraft()), model.contextLength() - size);
         int[] draft = new int[Math.max(0, possible)];
         int count = 0;
         try {
             while (count < draft.length) {
-                float[] logits = context.logitsBehind(history.toArray());
+                float[] logits = context.logitsBehind(history.toArray(), size);
                 SampledToken guess = sampler.sample(logits, history, SamplingState.START);
                 if (guess.id() >= common
                         || Math.exp(guess.logprob()) < LEAST_PROBABILITY

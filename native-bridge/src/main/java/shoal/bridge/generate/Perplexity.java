@@ -32,7 +32,8 @@ public final class Perplexity {
      * How the model is cut, to measure what an encoding between stages costs.
      *
      * @param stages how many, of about equally many layers
-     * @param between gets the F32 rows that pass from one stage to the next and their number, and may change them
+     * @param between gets the F32 rows that pass from one stage to the next and their number, and may change them; rows that
+     *     must stay exact bypass it
      */
     public record Pipeline(int stages, ObjIntConsumer<MemorySegment> between) {}
 

@@ -57,7 +57,9 @@ final class StageChain implements AutoCloseable {
                 } else {
                     MemorySegment rows = arena.allocate(stage.outputBytes(batch), Float.BYTES);
                     stage.run(batch, rows);
-                    pipeline.between().accept(rows, tokens.length);
+                    if (!stage.layout().needsExactRows(stage.range().last() + 1)) {
+                        pipeline.between().accept(rows, tokens.length);
+                    }
                     input = new Batch.Input.Activations(rows);
                 }
             }

@@ -326,7 +326,21 @@ public record Recipe(
         int headSize =
                 family == Family.DEEPSEEK4 ? 128 : 64; // llama.cpp fails where the indexer has heads of the same size.
         return new Recipe(
-                name, family, layers, 256, 4, 2, headSize, 256, 512, 2048, 10_000, experts, experts / 2, shared, tied);
+                name,
+                family,
+                layers,
+                256,
+                4,
+                2,
+                headSize,
+                256,
+                512,
+                2048,
+                10_000,
+                experts,
+                family == Family.LLAMA4 ? 1 : experts / 2,
+                shared,
+                tied);
     }
 
     /** Null for the families that their traits describe. */

@@ -75,6 +75,15 @@ public record ModelLayout(
                         .toList());
     }
 
+    /** As {@link #cache}, with the draft block counted in a last stage. */
+    public CacheShape cacheWithDraft(LayerRange range, CacheType type) {
+        return cache(
+                hasDraftBlock && range.last() == config.layers() - 1
+                        ? new LayerRange(range.first(), config.layers())
+                        : range,
+                type);
+    }
+
     public LayerRange draftRange() {
         return new LayerRange(config.layers(), config.layers());
     }

@@ -31,8 +31,7 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snaps
                 .filter(tensor -> places.isNeeded(tensor.name(), range))
                 .mapToLong(TensorInfo::sizeBytes)
                 .sum();
-        boolean drafts = layout.hasDraftBlock() && range.last() == places.layers() - 1;
-        CacheShape shape = layout.cache(drafts ? new LayerRange(range.first(), places.layers()) : range, cacheType);
+        CacheShape shape = layout.cacheWithDraft(range, cacheType);
         return new StageMemory(bytes, shape.bytesPerPosition(), shape.snapshotBytes());
     }
 

@@ -30,6 +30,10 @@ final class WorkMetrics {
         models(text, work, "shoal_replayed_positions_total", Local.ModelWork::replayedPositions);
         head(text, "shoal_copied_positions_total", "counter", "Positions of which stages that took over had copies");
         models(text, work, "shoal_copied_positions_total", Local.ModelWork::copiedPositions);
+        head(text, "shoal_drafted_tokens_total", "counter", "Guessed tokens that the stages have verified");
+        models(text, work, "shoal_drafted_tokens_total", Local.ModelWork::draftedTokens);
+        head(text, "shoal_accepted_tokens_total", "counter", "Guessed tokens that were right");
+        models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
         return text.toString();
     }
 

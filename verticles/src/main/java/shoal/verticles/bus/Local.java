@@ -462,6 +462,8 @@ public sealed interface Local {
             long hopSlowMicros,
             long replayedPositions,
             long copiedPositions,
+            long draftedTokens,
+            long acceptedTokens,
             List<StageWork> stages) {}
 
     /** By its own word, since its pipeline has so many stages. */

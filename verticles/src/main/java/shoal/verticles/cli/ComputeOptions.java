@@ -57,12 +57,15 @@ final class ComputeOptions {
     @SuppressWarnings("NullAway.Init")
     private MemoryOptions memoryOptions;
 
+    /** How many snapshots there is memory for, once a model is open. */
+    private int snapshots;
+
     /** How many positions a sequence will have at most, told by the model's metadata and tokenizer. */
     interface Positions extends ToLongBiFunction<Gguf, Tokenizer> {}
 
     /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
     LocalModel open(Path model, Positions positions) throws IOException {
-        return LocalModel.open(
+        LocalModel opened = LocalModel.open(
                 model,
                 provider(),
                 threads,
@@ -77,7 +80,10 @@ final class ComputeOptions {
                     }
                     long most = Math.min(maxContext(), positions.applyAsLong(header, tokenizer));
                     memoryOptions.requireWholeModel(header, most, cacheType);
+                    snapshots = memoryOptions.mostSnapshots(header, most, cacheType);
                 });
+        opened.generator().limitSnapshots(snapshots);
+        return opened;
     }
 
     private int maxContext() {
@@ -86,7 +92,7 @@ final class ComputeOptions {
 
     /** How many positions of a model there is memory for. */
     int mostPositions(LocalModel model) {
-        return memoryOptions.mostPositions(model.header(), cacheType);
+        return memoryOptions.mostPositions(model.header(), cacheType, snapshots);
     }
 
     /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */

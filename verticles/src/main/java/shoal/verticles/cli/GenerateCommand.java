@@ -174,10 +174,10 @@ final class GenerateCommand implements Callable<Integer> {
             show(out, generation.text().substring(shown.length()));
             var result = result(generation.promptTokens(), generation.tokens(), generation.text());
             result.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
-            if (drafter != null) {
+            if (drafter != null || generation.drafted() > 0) {
                 result.put("drafted", generation.drafted());
                 result.put("accepted", generation.accepted());
-                if (!json) {
+                if (!json && drafter != null) {
                     System.err.printf(
                             Locale.ROOT,
                             "%n%,d of %,d drafted tokens were right",

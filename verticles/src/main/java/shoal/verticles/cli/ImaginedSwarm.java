@@ -11,7 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -19,7 +21,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
 import shoal.verticles.config.JsonFault;
@@ -152,11 +156,16 @@ final class ImaginedSwarm {
      * @throws IOException if the model can't be read
      * @throws PlacementPlanner.NoPlacementException if the machines can't hold it
      */
-    Map<String, Object> plan(Path model, int sequences) throws IOException {
+    Map<String, Object> plan(Path model, int sequences, ContextOptions context) throws IOException {
+        ContextMemory needs;
         List<LayerWeights.Part> parts;
         String name = String.valueOf(model.getFileName());
         try (ModelFile file = ModelFile.open(model)) {
             Gguf header = file.header();
+            // The weights of a family that does not run here can still be placed.
+            needs = context.areGiven() || Architectures.names().contains(header.architecture())
+                    ? context.memory(header)
+                    : null;
             parts = VocabularyFile.isOne(header)
                     ? LayerWeights.ofShards(VocabularyFile.manifest(header), file.sizeBytes())
                     : LayerWeights.ofLayers(header);
@@ -170,20 +179,23 @@ final class ImaginedSwarm {
             }
         }
         LinkTimes links = (from, to) -> from.equals(to) ? 0 : ways.getOrDefault(Set.of(from, to), usualWay);
+        List<LayerRange> ranges = parts.stream().map(LayerWeights.Part::layers).toList();
+        int length = needs == null ? 0 : context.length(needs.config());
         var question = new PlacementPlanner.Question(
                 parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
                 candidates,
                 id(COORDINATOR),
                 links,
                 sequences,
-                false);
-        List<LayerRange> ranges = parts.stream().map(LayerWeights.Part::layers).toList();
-        return PlanReport.of(
-                name,
-                ranges,
-                question,
-                PlacementPlanner.explain(question),
-                node -> names.getOrDefault(node, node.toHex()));
+                false,
+                needs == null ? CutCosts.NONE : needs.cuts(ranges, length));
+        PlacementPlan plan = PlacementPlanner.explain(question);
+        Map<String, Object> report =
+                PlanReport.of(name, ranges, question, plan, node -> names.getOrDefault(node, node.toHex()));
+        if (needs != null) {
+            report.put("memory", needs.report(ranges, question.partBytes(), plan, length));
+        }
+        return report;
     }
 
     private static List<Long> nanos(List<LayerWeights.Part> parts, @Nullable Double bytesPerSecond) {

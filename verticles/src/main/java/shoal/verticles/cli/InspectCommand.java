@@ -14,13 +14,16 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.ChatTemplate;
@@ -35,6 +38,7 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.VocabularyFile;
 import tools.jackson.databind.json.JsonMapper;
 
 /** What is in a GGUF file, and whether it runs here. */
@@ -55,6 +59,9 @@ final class InspectCommand implements Callable<Integer> {
 
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
+
+    @Mixin
+    private final ContextOptions context = new ContextOptions();
 
     @Override
     public Integer call() throws IOException {
@@ -92,6 +99,11 @@ final class InspectCommand implements Callable<Integer> {
                 header.tensors().stream().mapToLong(TensorInfo::elementCount).sum());
         found.put("types", types(header));
         attempt(problems, () -> found.put("measures", measures(Architectures.config(header))));
+        if (problems.isEmpty() && context.areGiven()) {
+            found.put("memory", memory(header)); // A wrong option is an error of the call, not a problem of the file.
+        } else {
+            attempt(problems, () -> found.put("memory", memory(header)));
+        }
         attempt(problems, () -> found.put("tokenizer", tokenizer(header)));
         found.put("chat_template", header.metadata().containsKey("tokenizer.chat_template"));
         if (header.tensors().isEmpty()) {
@@ -101,10 +113,10 @@ final class InspectCommand implements Callable<Integer> {
                 var layers = new LayerRange(
                         header.requiredInt(ShardKeys.LAYERS_FIRST), header.requiredInt(ShardKeys.LAYERS_LAST));
                 found.put("note", "the file is a shard: layers " + layers);
-                open(file, layers);
+                open(file, layers, found);
             });
         } else {
-            attempt(problems, () -> open(file, Architectures.config(header).allLayers()));
+            attempt(problems, () -> open(file, Architectures.config(header).allLayers(), found));
         }
         found.put("runs_here", problems.isEmpty());
         if (problems.isEmpty() && found.get("chat_template").equals(true)) {
@@ -128,11 +140,26 @@ final class InspectCommand implements Callable<Integer> {
         return found;
     }
 
+    private Map<String, Object> memory(Gguf header) {
+        ContextMemory memory = context.memory(header);
+        int last = memory.config().layers() - 1;
+        var layers = new LayerRange(
+                header.intValue(ShardKeys.LAYERS_FIRST, 0),
+                Math.min(last, header.intValue(ShardKeys.LAYERS_LAST, last)));
+        long weights = VocabularyFile.isOne(header)
+                ? VocabularyFile.manifest(header).modelSize()
+                : Architectures.memory(header, layers, memory.type()).weightsBytes();
+        return memory.report(layers, weights, context.length(memory.config()));
+    }
+
     /** As a stage opens it: every tensor's name, shape and type are looked at, no weights are read. */
-    private static void open(ModelFile file, LayerRange layers) {
+    private static void open(ModelFile file, LayerRange layers, Map<String, Object> found) {
         var settings = new KernelSettings("scalar", 1);
-        try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
-            Architectures.open(file, layers, StageSettings.of(kernels)).close();
+        try (Kernels kernels = KernelChoice.of(settings).provider().open(settings);
+                Stage stage = Architectures.open(file, layers, StageSettings.of(kernels))) {
+            if (!stage.passedOver().isEmpty()) {
+                found.put("extras", String.join("; ", stage.passedOver()));
+            }
         }
     }
 
@@ -260,6 +287,8 @@ final class InspectCommand implements Callable<Integer> {
                 ((List<?>) value)
                         .forEach(problem ->
                                 text.append("  ").append(printable(problem)).append('\n'));
+            } else if (key.equals("memory")) {
+                text.append(ContextOptions.table(JsonMapper.shared().valueToTree(List.of(value))));
             } else if (key.equals("types")) {
                 types(text, (Map<?, ?>) value);
             } else if (value instanceof Map<?, ?> map) {

@@ -9,6 +9,7 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.inferencestage.StageHost;
 
@@ -61,23 +62,42 @@ final class MemoryOptions {
                 Need.of(model, positions, cacheType).and(Need.of(draft, positions, LocalModel.DEFAULT_CACHE)));
     }
 
-    /** How many positions there is memory for, in a cache of that type beside the model. */
-    int mostPositions(Gguf header, String cacheType) {
-        Need one = Need.of(header, 1, cacheType);
-        return (int)
-                Math.min(Integer.MAX_VALUE, (limitBytes() - one.weights - one.buffers - PROGRAM_BYTES) / one.cache);
+    /** How many positions there is memory for, in a cache of that type beside the model and its snapshots. */
+    int mostPositions(Gguf header, String cacheType, int snapshots) {
+        long perToken = Math.max(1, memory(header, cacheType).cacheBytesPerToken());
+        long left = spareBytes(header, 0, cacheType)
+                - (snapshots - SnapshotPlan.RESERVED)
+                        * memory(header, cacheType).snapshotBytes();
+        return (int) Math.min(Integer.MAX_VALUE, left / perToken);
+    }
+
+    /** How many snapshots a context may keep. The optional ones get half of the memory that so many positions leave. */
+    int mostSnapshots(Gguf header, long positions, String cacheType) {
+        long optional = spareBytes(header, positions, cacheType)
+                / 2
+                / Math.max(1, memory(header, cacheType).snapshotBytes());
+        return (int) Math.min(SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED, SnapshotPlan.RESERVED + optional);
+    }
+
+    private long spareBytes(Gguf header, long positions, String cacheType) {
+        Need need = Need.of(header, positions, cacheType);
+        return limitBytes() - need.weights - need.cache - need.buffers - PROGRAM_BYTES;
+    }
+
+    private static StageMemory memory(Gguf header, String cacheType) {
+        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheType.of(cacheType));
     }
 
     /** In bytes but for the positions. */
     private record Need(long weights, long cache, long positions, long buffers) {
         static Need of(Gguf header, long most, String cacheType) {
             var config = Architectures.config(header);
-            StageMemory memory = Architectures.memory(header, config.allLayers(), CacheType.of(cacheType));
+            StageMemory memory = memory(header, cacheType);
             long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();
             long positions = Math.min(most, config.contextLength());
             return new Need(
                     memory.weightsBytes(),
-                    memory.cacheBytesPerToken() * positions,
+                    memory.cacheBytesPerToken() * positions + SnapshotPlan.LEAST_STATES * memory.snapshotBytes(),
                     positions,
                     Float.BYTES * (BATCH * rows + config.vocabulary()));
         }

@@ -34,6 +34,9 @@ final class PlanCommand implements Callable<Integer> {
     @Mixin
     private final CoordinatorDoor door = new CoordinatorDoor();
 
+    @Mixin
+    private final ContextOptions context = new ContextOptions();
+
     @Option(
             names = "--bootstrap",
             paramLabel = "HOST:PORT",
@@ -51,7 +54,7 @@ final class PlanCommand implements Callable<Integer> {
             description = Models.HELP + " The vocabulary file of a split model will do.")
     private @Nullable String model;
 
-    @Option(names = "--nodes", paramLabel = "FILE", description = "Machines as JSON; see docs/SWARM.md.")
+    @Option(names = "--nodes", paramLabel = "FILE", description = "Machines as JSON; see docs/PLACEMENT.md.")
     private @Nullable Path nodes;
 
     @Option(
@@ -72,6 +75,10 @@ final class PlanCommand implements Callable<Integer> {
         String name = model;
         Path machines = nodes;
         boolean imagined = name != null || machines != null;
+        if (context.areGiven() && !imagined) {
+            throw new IOException(
+                    "--context and --cache-type go with MODEL --nodes FILE; a running swarm plans by its coordinator's compute.contextLength and compute.cache.");
+        }
         List<JsonNode> plans;
         if (door.isNamed() && bootstrap.isEmpty() && !imagined) {
             plans = List.of(door.get(wish == null ? "plan" : "plan?sequences=" + wish));
@@ -79,7 +86,8 @@ final class PlanCommand implements Callable<Integer> {
             plans = ofSwarm(wish);
         } else if (!door.isNamed() && bootstrap.isEmpty() && name != null && machines != null) {
             plans = List.of(JsonMapper.shared()
-                    .valueToTree(ImaginedSwarm.read(machines).plan(Models.resolve(name), wish == null ? 0 : wish)));
+                    .valueToTree(
+                            ImaginedSwarm.read(machines).plan(Models.resolve(name), wish == null ? 0 : wish, context)));
         } else {
             throw new IOException(
                     "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model and machines "
@@ -120,14 +128,19 @@ final class PlanCommand implements Callable<Integer> {
                 "%s, %d layers%n",
                 plan.path("model").asString(),
                 plan.path("layers").asInt());
-        for (JsonNode stage : plan.path("stages")) {
+        for (int i = 0; i < plan.path("stages").size(); i++) {
+            JsonNode stage = plan.path("stages").path(i);
+            long row = i == 0
+                    ? 0
+                    : plan.path("memory").path(i).path("input_bytes_per_token").asLong(0);
             out.printf(
                     Locale.ROOT,
-                    "  layers %-9s %-18s %9.2f ms  after a way of %.2f ms%n",
+                    "  layers %-9s %-18s %9.2f ms  after a way of %.2f ms%s%n",
                     range(stage.path("layers")),
                     name(stage.path("node").asString()),
                     stage.path("ms").asDouble(),
-                    stage.path("way_ms").asDouble());
+                    stage.path("way_ms").asDouble(),
+                    row == 0 ? "" : String.format(Locale.ROOT, ", %,d bytes a token", row));
         }
         out.printf(
                 Locale.ROOT,
@@ -148,6 +161,9 @@ final class PlanCommand implements Callable<Integer> {
             out.println("some nodes have not been measured yet; they are taken for as fast as the one in the middle");
         }
         out.println();
+        if (plan.has("memory")) { // An older coordinator does not tell it.
+            out.println(ContextOptions.table(plan.path("memory")));
+        }
         for (JsonNode node : plan.path("nodes")) {
             var copies = new StringBuilder();
             node.path("copies")

@@ -45,7 +45,8 @@ public final class CommandVerticle extends VerticleBase {
             long memoryBytes,
             String kernels,
             List<Result.ComputeDevice> devices,
-            Supplier<List<Result.Speed>> speeds) {}
+            Supplier<List<Result.Speed>> speeds,
+            List<String> architectures) {}
 
     public CommandVerticle(
             QuicEndpoint endpoint,
@@ -175,6 +176,7 @@ public final class CommandVerticle extends VerticleBase {
                 machine.devices(),
                 machine.speeds().get(),
                 Set.of(ActivationType.values()),
-                true);
+                true,
+                machine.architectures());
     }
 }

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,6 +75,11 @@ final class Generations implements Served.Wires {
         /** Whether it wants the log probabilities of the prompt's tokens. */
         default boolean wantsScores() {
             return false;
+        }
+
+        /** Whether guessed tokens may pass the stages beside its own. */
+        default boolean allowsDrafts() {
+            return true;
         }
 
         /** As {@link Scheduler.Effect.PromptRead}. */
@@ -206,7 +212,8 @@ final class Generations implements Served.Wires {
                 sampling,
                 recoveries,
                 user,
-                listener.wantsScores());
+                listener.wantsScores(),
+                listener.allowsDrafts());
         Served served = models.get(model.name());
         if (served != null && through.epoch().compareTo(served.pipeline().epoch()) <= 0) {
             served.submit(request, listener);
@@ -380,6 +387,12 @@ final class Generations implements Served.Wires {
     @Override
     public void placed(Served served, String order) {
         if (served.contextLength() < Integer.MAX_VALUE) {
+            if (served.contextLength() < contextLength(served.model())) {
+                LOG.info(
+                        "the nodes hold a context of {} tokens of the model's {}; more nodes, or their compute.memoryBytes and compute.contextLength, raise it",
+                        served.contextLength(),
+                        served.model().config().contextLength());
+            }
             stagesContext = served.contextLength();
         }
         if (models.containsValue(served)) {
@@ -393,9 +406,8 @@ final class Generations implements Served.Wires {
     }
 
     @Override
-    public ActivationType activations(Model model) {
-        ActivationType wanted = profile.coordinator().activationType();
-        return wanted.fits(model.config().hidden()) ? wanted : ActivationType.F16_SCALED;
+    public IntFunction<ActivationType> activations(Model model) {
+        return layer -> Pipeline.encoding(profile.coordinator().activationType(), model.layout(), layer);
     }
 
     /** One stream to each node, for all that goes to stages. */

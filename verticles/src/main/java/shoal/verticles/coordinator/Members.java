@@ -47,7 +47,7 @@ final class Members {
     private final Consumer<NodeId> joined;
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
     private final Set<NodeId> asking = new HashSet<>();
-    private boolean needsEmbeddings;
+    private NodeNeeds needs = NodeNeeds.NONE;
 
     /** @param joined told of each node that is new, or there again */
     Members(Vertx vertx, CommandBus bus, Commands commands, Profile profile, Watch watch, Consumer<NodeId> joined) {
@@ -170,22 +170,22 @@ final class Members {
         return node != null && isAble(node) && !watch.isLost(id) && watch.availability(id) == Availability.WORKING;
     }
 
-    /** From now on, only nodes that compute embedding models take work. */
-    void requireEmbeddings() {
-        needsEmbeddings = true;
+    /** From now on, only nodes that can compute the model take work. */
+    void require(NodeNeeds ofModel) {
+        needs = ofModel;
     }
 
     private boolean isAble(Result.Capabilities node) {
-        return node.embeds() || !needsEmbeddings;
+        return needs.lackedBy(node).isEmpty();
     }
 
     /** Names the nodes that are left out for their version, as the end of a sentence; empty if there are none. */
     private String outdated() {
-        String nodes = known.values().stream()
+        return known.values().stream()
                 .filter(node -> !isAble(node))
-                .map(node -> node.node().toShortHex())
-                .collect(Collectors.joining(", "));
-        return nodes.isEmpty() ? "" : "; Shoal on node " + nodes + " is too old for embedding models, update it there";
+                .map(node -> "; Shoal on node " + node.node().toShortHex() + " is too old for " + needs.lackedBy(node)
+                        + ", update it there")
+                .collect(Collectors.joining());
     }
 
     /** Those who want to leave or to rest. */

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
@@ -44,6 +45,8 @@ import shoal.verticles.bus.Local;
 record Model(
         ModelManifest manifest,
         ModelConfig config,
+        ModelLayout layout,
+        NodeNeeds needs,
         Tokenizer tokenizer,
         @Nullable ChatFormat chat,
         @Nullable Embedder embedder,
@@ -68,6 +71,8 @@ record Model(
             return new Model(
                     VocabularyFile.manifest(vocabulary.header()),
                     Architectures.config(vocabulary.header()),
+                    Architectures.layout(vocabulary.header()),
+                    NodeNeeds.of(vocabulary.header()),
                     tokenizer,
                     chat(vocabulary.header(), tokenizer),
                     Embedder.of(vocabulary.header(), tokenizer),
@@ -98,6 +103,8 @@ record Model(
             return new Model(
                     origin.manifest(plan),
                     config,
+                    Architectures.layout(header),
+                    NodeNeeds.of(header),
                     tokenizer,
                     chat(header, tokenizer),
                     Embedder.of(header, tokenizer),
@@ -126,7 +133,17 @@ record Model(
         }
         SplitPlan plan = SplitPlanner.plan(file.header(), file.piecesRoot(), file.name(), file.size(), ranges);
         return new Model(
-                file.manifest(plan), config, tokenizer, chat, embedder, recommended, kind, metadataBytes, file);
+                file.manifest(plan),
+                config,
+                layout,
+                needs,
+                tokenizer,
+                chat,
+                embedder,
+                recommended,
+                kind,
+                metadataBytes,
+                file);
     }
 
     /** Of the file that has the shard, in bytes. */

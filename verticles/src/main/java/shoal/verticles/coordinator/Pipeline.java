@@ -2,9 +2,11 @@ package shoal.verticles.coordinator;
 
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.bridge.model.ModelLayout;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
@@ -23,16 +25,33 @@ record Pipeline(Epoch epoch, List<Hop> hops) {
         hops = List.copyOf(hops);
     }
 
-    /** The encoding in which a stage sends: the wanted one if its node and the next both know it, and otherwise F32, which is always safe. */
-    ActivationType sentBy(int stage, ActivationType wanted) {
-        boolean known = stage + 1 < hops.size()
-                && hops.get(stage).activations().contains(wanted)
-                && hops.get(stage + 1).activations().contains(wanted);
-        return known ? wanted : ActivationType.F32;
+    /**
+     * The encoding in which a stage sends: the wanted one if its node and the next both know it, and otherwise F32, which is always safe.
+     *
+     * @param wanted by the first layer of the receiving stage
+     */
+    ActivationType sentBy(int stage, IntFunction<ActivationType> wanted) {
+        if (stage + 1 == hops.size()) {
+            return ActivationType.F32;
+        }
+        Hop next = hops.get(stage + 1);
+        ActivationType type = wanted.apply(next.shard().layers().first());
+        return hops.get(stage).activations().contains(type)
+                        && next.activations().contains(type)
+                ? type
+                : ActivationType.F32;
+    }
+
+    /** The nearest to the wanted encoding that the rows before a layer allow. Rows with token ids or positions must not be rounded. */
+    static ActivationType encoding(ActivationType wanted, ModelLayout layout, int layer) {
+        if (layout.needsExactRows(layer)) {
+            return ActivationType.F32;
+        }
+        return wanted.fits(layout.rowWidth(layer)) ? wanted : ActivationType.F16_SCALED;
     }
 
     /** The layers after which activations are rounded. Pipelines that differ in these can give different tokens. */
-    List<Integer> roundedAfter(ActivationType wanted) {
+    List<Integer> roundedAfter(IntFunction<ActivationType> wanted) {
         return IntStream.range(0, hops.size())
                 .filter(stage -> sentBy(stage, wanted) != ActivationType.F32)
                 .mapToObj(stage -> hops.get(stage).shard().layers().last())

@@ -9,12 +9,15 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.generate.ContextMemory;
+import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -23,6 +26,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Moving;
@@ -30,6 +34,7 @@ import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Placement;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.PlanReport;
 import shoal.codec.pipeline.SpeedWindow;
 import shoal.verticles.config.Profile;
 import shoal.verticles.quic.QuicEndpoint;
@@ -140,6 +145,7 @@ final class Placing {
         });
     }
 
+    /** Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide. */
     private Planned compute(
             Model model,
             List<Result.Capabilities> nodes,
@@ -147,36 +153,57 @@ final class Placing {
             int sequences,
             boolean keep,
             boolean explain) {
-        if (keep) { // the same cut, if that can be: nobody opens layers anew for it
-            try {
-                return solve(model, model.shardParts(), nodes, links, sequences, true, explain);
-            } catch (PlacementPlanner.NoPlacementException tooCoarse) {
-                if (!model.isUnsplit()) {
-                    throw tooCoarse;
+        // After a loss the same cut comes first: nobody opens layers anew for it.
+        List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
+                ? List.of(model.shardParts(), model.finestParts())
+                : List.of(model.finestParts());
+        PlacementPlanner.NoPlacementException refusal = null;
+        for (boolean withContext : new boolean[] {true, false}) {
+            for (List<LayerWeights.Part> parts : choices) {
+                List<LayerRange> ranges =
+                        parts.stream().map(LayerWeights.Part::layers).toList();
+                var question = new PlacementPlanner.Question(
+                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                        candidates(model, parts, nodes),
+                        endpoint.nodeId(),
+                        links,
+                        sequences,
+                        keep,
+                        withContext
+                                ? memory(model).cuts(ranges, profile.compute().contextLength())
+                                : CutCosts.NONE);
+                try {
+                    return cut(
+                            model,
+                            ranges,
+                            question,
+                            explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question));
+                } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
+                    refusal = tooLittleMemory;
                 }
             }
         }
-        return solve(model, model.finestParts(), nodes, links, sequences, keep, explain);
+        throw Objects.requireNonNull(refusal);
     }
 
-    private Planned solve(
-            Model model,
-            List<LayerWeights.Part> parts,
-            List<Result.Capabilities> nodes,
-            LinkTimes links,
-            int sequences,
-            boolean keep,
-            boolean explain) {
-        List<PlacementPlanner.Candidate> candidates = candidates(model, parts, nodes);
-        var question = new PlacementPlanner.Question(
-                parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                candidates,
-                endpoint.nodeId(),
-                links,
-                sequences,
-                keep);
-        PlacementPlan plan = explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question);
-        return cut(model, parts.stream().map(LayerWeights.Part::layers).toList(), question, plan);
+    private ContextMemory memory(Model model) {
+        return new ContextMemory(
+                model.config(), model.layout(), CacheType.of(profile.compute().cache()));
+    }
+
+    /** A plan with the memory of its stages, for people and programs. */
+    Map<String, Object> report(Planned planned) {
+        Map<String, Object> report = PlanReport.of(
+                planned.model().name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex);
+        report.put(
+                "memory",
+                memory(planned.model())
+                        .report(
+                                planned.parts(),
+                                planned.question().partBytes(),
+                                planned.plan(),
+                                profile.compute().contextLength()));
+        return report;
     }
 
     private static Planned cut(

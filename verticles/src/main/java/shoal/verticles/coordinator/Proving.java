@@ -60,6 +60,11 @@ final class Proving {
         id[0] = generations.run(
                 model, through, prompt, maxTokens, Sampling.GREEDY, 0, "verify", new Generations.Listener() {
                     @Override
+                    public boolean allowsDrafts() {
+                        return false; // The receipts must match the answer token for token.
+                    }
+
+                    @Override
                     public boolean token(int token, float logProbability, List<TokenLogprob> top) {
                         tokens.add(token);
                         return false;

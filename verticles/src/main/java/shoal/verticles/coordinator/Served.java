@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,7 +32,9 @@ import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Scheduler.Effect;
 import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.pipeline.StageLoad;
+import shoal.codec.pipeline.StageTraits;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
@@ -77,7 +80,8 @@ final class Served {
         /** This process, where sampled tokens go. */
         Contact self();
 
-        ActivationType activations(Model model);
+        /** How rows are to travel, by the first layer of the stage that receives them. */
+        IntFunction<ActivationType> activations(Model model);
 
         /** Under which this coordinator works. */
         int term();
@@ -180,6 +184,8 @@ final class Served {
                 hops.micros(0.99),
                 scheduler.replayedPositions(),
                 scheduler.takenUpPositions(),
+                scheduler.draftedTokens(),
+                scheduler.acceptedTokens(),
                 IntStream.range(0, stages)
                         .mapToObj(stage -> {
                             Pipeline.Hop hop = pipeline.hops().get(stage);
@@ -330,7 +336,22 @@ final class Served {
                 accepted.stream().mapToInt(Served::longestSequence).min().orElseThrow();
         tellPlaced();
         tellSpares();
-        driver.feed(new Input.Ready(now.epoch(), accepted.size(), pages, fresh, copies, tried));
+        driver.feed(new Input.Ready(now.epoch(), accepted.size(), pages, fresh, copies, tried, traits(now, accepted)));
+    }
+
+    private StageTraits traits(Pipeline now, List<Result.TaskAccepted> accepted) {
+        int widest = now.hops().stream()
+                .skip(1)
+                .mapToInt(hop -> model.layout().rowWidth(hop.shard().layers().first()))
+                .max()
+                .orElse(1);
+        List<StageTraits.Room> rooms = accepted.stream()
+                .map(stage -> new StageTraits.Room(stage.pages(), stage.snapshotPages()))
+                .toList();
+        return new StageTraits(
+                rooms,
+                Math.min(BatchHead.MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
+                accepted.getLast().draftBlock());
     }
 
     /** An older node tells only its pages. */

@@ -21,7 +21,6 @@ import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.pipeline.PlanReport;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.Addresses;
@@ -392,9 +391,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         waitingFor = "the model's vocabulary file";
         return finder.find().map(known -> {
             waitingFor = needed + " node(s) to join";
-            if (known.embedder() != null) {
-                members.requireEmbeddings();
-            }
+            members.require(known.needs());
             return holdings.begin(known);
         });
     }
@@ -464,8 +461,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         return members.refresh()
                 .compose(_ -> placing.plan(
                         known, members.working(), sequences == null ? placing.sequences() : sequences, false, true))
-                .map(planned -> new Local.PlanTold(PlanReport.of(
-                        known.name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex)));
+                .map(planned -> new Local.PlanTold(placing.report(planned)));
     }
 
     private Future<Void> tryWays(Model known, List<List<NodeId>> ways, int index) {

@@ -18,8 +18,8 @@ import shoal.codec.command.Result;
 import shoal.codec.wire.Frame;
 
 /**
- * Copies of the keys and values of stages that this node stands by for: of each session whole pages, from its first position on. Bounded:
- * what was added to longest ago goes first. On the computing thread alone.
+ * Copies of the keys and values of stages that this node stands by for: of each session whole pages, from its first position on, and
+ * one snapshot if the stage needs any. Bounded: what was added to longest ago goes first. On the computing thread alone.
  */
 final class CopyShelf implements AutoCloseable {
     /** How much the latest measurement counts. */
@@ -39,6 +39,13 @@ final class CopyShelf implements AutoCloseable {
         private final List<KeyValuePages> parts = new ArrayList<>();
         private int positions;
         private long bytes;
+        private @Nullable SnapshotBuffer snapshot;
+        private @Nullable SnapshotBuffer arriving;
+
+        /** The length from which a stage of this shape can go on. */
+        int usable(CacheShape shape) {
+            return !shape.needsSnapshots() ? positions : snapshot == null ? 0 : snapshot.length();
+        }
     }
 
     /** @param maxBytes what all copies may take; 0 keeps none */
@@ -87,6 +94,70 @@ final class CopyShelf implements AutoCloseable {
         }
     }
 
+    /**
+     * Keeps a part of a snapshot whose pages are here. The older snapshot stays until the new one is whole, if there is room for both.
+     *
+     * @throws MalformedException if it is not such a stage's, or larger than the shelf
+     */
+    void put(Stage stage, Frame.SnapshotPart part) {
+        CacheShape shape = shape(stage);
+        if (part.size() != shape.snapshotBytes() || part.length() > stage.contextLength()) {
+            throw new MalformedException(
+                    "a snapshot has " + part.size() + " bytes at position " + part.length() + ", those of layers "
+                            + stage.range() + " have " + shape.snapshotBytes() + " within " + stage.contextLength());
+        }
+        if (part.size() > maxBytes) {
+            throw new MalformedException("a snapshot has " + part.size() + " bytes, and compute.copyBytes allows "
+                    + maxBytes + "; raise it on that node for quicker failovers");
+        }
+        var key = new Key(part.pipeline(), stage, part.session());
+        if (part.offset() == 0) {
+            beginSnapshot(key, shape, part.length());
+        }
+        Held held = copies.get(key);
+        SnapshotBuffer arriving = held == null ? null : held.arriving;
+        if (held == null
+                || arriving == null
+                || arriving.length() != part.length()
+                || arriving.offset() != part.offset()) {
+            return;
+        }
+        arriving.next(part.bytes().remaining()).copyFrom(MemorySegment.ofBuffer(part.bytes()));
+        if (arriving.isThrough()) {
+            free(held.snapshot);
+            held.snapshot = arriving;
+            held.arriving = null;
+        }
+    }
+
+    private void beginSnapshot(Key key, CacheShape shape, int length) {
+        Held held = shape.pageBytes() == 0 ? copies.computeIfAbsent(key, _ -> new Held()) : copies.get(key);
+        if (held == null
+                || held.bytes + shape.snapshotBytes() > maxBytes
+                || shape.pageBytes() > 0
+                        && held.parts.stream().noneMatch(pages -> pages.first() + pages.positions() == length)) {
+            return;
+        }
+        copies.putLast(key, held);
+        free(held.arriving);
+        bytes += shape.snapshotBytes();
+        if (bytes > maxBytes) {
+            free(held.snapshot);
+            held.snapshot = null;
+        }
+        while (bytes > maxBytes) {
+            drop(copies.firstEntry().getKey());
+        }
+        held.arriving = new SnapshotBuffer(length, shape.snapshotBytes());
+    }
+
+    private void free(@Nullable SnapshotBuffer snapshot) {
+        if (snapshot != null) {
+            bytes -= snapshot.bytes().byteSize();
+            snapshot.close();
+        }
+    }
+
     private CacheShape shape(Stage stage) {
         return shapes.computeIfAbsent(stage, _ -> {
             try (SequenceMemory empty = stage.openSequence()) {
@@ -115,8 +186,9 @@ final class CopyShelf implements AutoCloseable {
         for (Map.Entry<Key, Held> each : copies.reversed().entrySet()) {
             boolean isIts =
                     each.getKey().pipeline() == pipeline && each.getKey().stage() == stage;
-            if (isIts && positions.size() < Result.HeldCopies.MAX_SESSIONS) {
-                positions.put(each.getKey().session(), each.getValue().positions);
+            int usable = isIts ? each.getValue().usable(shape(stage)) : 0;
+            if (usable > 0 && positions.size() < Result.HeldCopies.MAX_SESSIONS) {
+                positions.put(each.getKey().session(), usable);
             }
         }
         return positions.isEmpty()
@@ -131,7 +203,9 @@ final class CopyShelf implements AutoCloseable {
     @Nullable SequenceMemory take(long pipeline, Stage stage, long session, int positions) {
         var key = new Key(pipeline, stage, session);
         Held held = copies.get(key);
-        if (held == null || held.positions < positions) {
+        if (held == null
+                || held.usable(shape(stage)) < positions
+                || held.snapshot != null && held.snapshot.length() != positions) {
             return null;
         }
         SequenceMemory memory = stage.openSequence();
@@ -142,7 +216,15 @@ final class CopyShelf implements AutoCloseable {
                     memory.copyFrom(part);
                 }
             }
-            memory.truncate(positions);
+            if (held.parts.isEmpty()) { // Empty pages give a stage without attention its length.
+                MemorySegment head = held.arena.allocate(KeyValuePages.sealedBytes(memory.shape(), positions), 64);
+                memory.copyFrom(KeyValuePages.in(head, memory.shape(), 0, positions));
+            }
+            if (held.snapshot == null) {
+                memory.truncate(positions);
+            } else {
+                memory.copySnapshotFrom(held.snapshot.bytes());
+            }
             measured(stage, System.nanoTime() - begun, positions);
             drop(key);
             return memory;
@@ -175,6 +257,8 @@ final class CopyShelf implements AutoCloseable {
         if (held != null) {
             bytes -= held.bytes;
             held.arena.close();
+            free(held.snapshot);
+            free(held.arriving);
         }
     }
 

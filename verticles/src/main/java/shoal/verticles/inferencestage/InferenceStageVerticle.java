@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -270,16 +271,19 @@ public final class InferenceStageVerticle extends VerticleBase {
         members.put(key, new Member(task, runs, copies, ways));
         return compute.run(() -> {
             boolean fresh = runs.join(task.epoch());
+            StageRoom room = host.room(stage);
             return new Result.TaskAccepted(
                     task.pipeline(),
                     task.stage(),
                     true,
-                    host.pages(stage),
+                    room.pages(),
                     fresh,
                     host.order(),
                     0,
                     fresh ? shelf.held(task.pipeline(), stage) : Result.HeldCopies.NONE,
-                    stage.contextLength());
+                    room.contextLength(),
+                    room.snapshotPages(),
+                    stage.draftBlock() != null);
         });
     }
 
@@ -378,7 +382,9 @@ public final class InferenceStageVerticle extends VerticleBase {
             }
             Runnable done = lease == null ? () -> {} : lease::release;
             if (frame instanceof Frame.KeyValues pages) {
-                shelve(pages, stream, done);
+                shelve(pages.shard(), pages.layers(), pages.order(), stream, done, stage -> shelf.put(stage, pages));
+            } else if (frame instanceof Frame.SnapshotPart part) {
+                shelve(part.shard(), part.layers(), part.order(), stream, done, stage -> shelf.put(stage, part));
             } else if (!take(frame, done)) {
                 done.run();
                 stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
@@ -453,19 +459,20 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** Copies of a stage that this node stands by for. Those of unlike kernels would not be what is computed here. */
-    private void shelve(Frame.KeyValues pages, FrameStream from, Runnable done) {
-        Stage stage = host.find(pages.shard(), pages.layers());
-        if (stage == null || !pages.order().equals(host.order())) {
+    private void shelve(
+            Hash256 shard, LayerRange layers, String order, FrameStream from, Runnable done, Consumer<Stage> put) {
+        Stage stage = host.find(shard, layers);
+        if (stage == null || !order.equals(host.order())) {
             done.run();
             from.refuse(
                     ErrorCode.UNSUPPORTED,
                     stage == null
-                            ? "layers " + pages.layers() + " are not loaded here"
-                            : "numbers are added in the order " + host.order() + " here, not " + pages.order());
+                            ? "layers " + layers + " are not loaded here"
+                            : "numbers are added in the order " + host.order() + " here, not " + order);
             return;
         }
         compute.run(() -> {
-                    shelf.put(stage, pages);
+                    put.accept(stage);
                     return null;
                 })
                 .onComplete(_ -> done.run())

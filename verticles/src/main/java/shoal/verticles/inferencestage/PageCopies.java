@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.pipeline.StageLedger;
 import shoal.codec.wire.Frame;
 
@@ -52,7 +53,11 @@ final class PageCopies {
         }
         CacheShape shape = of.shape();
         int pages = Math.clamp(CHUNK_BYTES / shape.pageBytes(), 1, most);
+        int first = pagesSent(session) * CacheShape.PAGE_POSITIONS;
         int positions = pages * CacheShape.PAGE_POSITIONS;
+        if (shape.needsSnapshots()) { // Such memory cannot be cut afterwards, so a chunk ends at each checkpoint.
+            positions = Math.min(positions, SnapshotPlan.CHECKPOINT - first % SnapshotPlan.CHECKPOINT);
+        }
         long size = KeyValuePages.sealedBytes(shape, positions);
         if (size > Frame.KeyValues.MAX_BYTES) {
             return null; // of such large pages none travels
@@ -60,7 +65,7 @@ final class PageCopies {
         if (memory.byteSize() < size) {
             memory = Arena.ofAuto().allocate(size, 64);
         }
-        int first = pagesSent(session) * CacheShape.PAGE_POSITIONS;
+
         KeyValuePages chunk = KeyValuePages.in(memory.asSlice(0, size), shape, first, positions);
         of.copyTo(chunk);
         sent.put(session, first + positions);

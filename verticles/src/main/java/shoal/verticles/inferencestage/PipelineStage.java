@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.Snapshots;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.Batch;
@@ -54,6 +55,8 @@ final class PipelineStage implements AutoCloseable {
     private final ReplayLog log;
     private final CopyShelf shelf;
     private final PageCopies copies = new PageCopies();
+    private final SnapshotCopies snapshotCopies = new SnapshotCopies();
+    private final @Nullable StageGuessing guessing;
     private final WireRows rows;
     private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
@@ -91,7 +94,8 @@ final class PipelineStage implements AutoCloseable {
     PipelineStage(Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, CopyShelf shelf, LongConsumer tokenNanos) {
         this.shelf = shelf;
         this.stage = stage;
-        this.rows = new WireRows(stage.config().hidden());
+        this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
+        this.guessing = StageGuessing.of(stage);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -140,9 +144,9 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(batch.head())) {
             return null;
         }
-        if (batch.hiddenSize() != stage.config().hidden()) {
+        if (batch.hiddenSize() != stage.inputWidth()) {
             throw new IllegalStateException("layers " + stage.range() + " got rows of " + batch.hiddenSize()
-                    + " values, theirs have " + stage.config().hidden());
+                    + " values, theirs have " + stage.inputWidth());
         }
         return run(
                 task,
@@ -155,7 +159,7 @@ final class PipelineStage implements AutoCloseable {
     private @Nullable Frame run(
             Command.ExecuteTask task, BatchHead head, List<Integer> busyBefore, Supplier<Batch.Input> source) {
         head.slices().stream().filter(Slice::copied).forEach(slice -> takeUp(head.pipeline(), slice));
-        List<Long> lacking = ledger.lacking(head);
+        List<Long> lacking = ledger.lacking(head, this::resumes);
         if (!lacking.isEmpty()) {
             return failed(head, lacking, ErrorCode.NOT_FOUND, "it lacks what came before");
         }
@@ -176,7 +180,11 @@ final class PipelineStage implements AutoCloseable {
             }
             output = rows.output(stage.outputBytes(batch));
             long computing = System.nanoTime();
-            stage.run(batch, output);
+            if (guessing == null) {
+                stage.run(batch, output);
+            } else {
+                guessing.run(stage, head, batch, output);
+            }
             if (isOneEarlyToken(head)) {
                 tokenNanos.accept(System.nanoTime() - computing);
             }
@@ -188,6 +196,11 @@ final class PipelineStage implements AutoCloseable {
         return stage.isLast()
                 ? sampled(head, output, busyBefore, begun)
                 : handedOn(task, head, output, busyBefore, begun);
+    }
+
+    private boolean resumes(long session, int position) {
+        SequenceMemory memory = sequences.get(session);
+        return memory != null && memory.resumePoint(position) == position;
     }
 
     /** Computes a micro-batch as far as the layers that are here reach, and no further than the one before it has come. */
@@ -276,6 +289,7 @@ final class PipelineStage implements AutoCloseable {
     /** Another node stands by for this stage, and has nothing of it. */
     void copyAnew() {
         copies.begin();
+        snapshotCopies.begin();
     }
 
     /**
@@ -283,19 +297,23 @@ final class PipelineStage implements AutoCloseable {
      *
      * @param order in which the kernels here add numbers
      */
-    Frame.@Nullable KeyValues nextCopy(Command.ExecuteTask task, String order) {
-        PageCopies.Chunk chunk = waiting.isEmpty() ? copies.next(sequences, ledger) : null; // else they lack layers
-        return chunk == null
-                ? null
-                : new Frame.KeyValues(
-                        task.pipeline(),
-                        task.infoHash(),
-                        task.layers(),
-                        chunk.session(),
-                        chunk.pages().first(),
-                        chunk.pages().positions(),
-                        order,
-                        chunk.pages().sealed().asByteBuffer());
+    @Nullable Frame nextCopy(Command.ExecuteTask task, String order) {
+        if (!waiting.isEmpty()) {
+            return null; // The sequences still lack layers.
+        }
+        PageCopies.Chunk chunk = copies.next(sequences, ledger);
+        if (chunk == null) {
+            return stage.memory().snapshotBytes() == 0 ? null : snapshotCopies.next(task, order, sequences, ledger);
+        }
+        return new Frame.KeyValues(
+                task.pipeline(),
+                task.infoHash(),
+                task.layers(),
+                chunk.session(),
+                chunk.pages().first(),
+                chunk.pages().positions(),
+                order,
+                chunk.pages().sealed().asByteBuffer());
     }
 
     /** Of such tokens all take about as long: there is little to attend to yet. */
@@ -322,7 +340,9 @@ final class PipelineStage implements AutoCloseable {
             Batch.Wanted wanted = !slice.sample()
                     ? Batch.Wanted.NONE
                     : slice.drafted().isEmpty() && !scores(slice) ? Batch.Wanted.LAST : Batch.Wanted.ALL;
-            slices.add(new Batch.Slice(memory, slice.firstPosition(), slice.tokenCount(), wanted, picks(slice)));
+            var plain = new Batch.Slice(memory, slice.firstPosition(), slice.tokenCount(), wanted, picks(slice));
+            Snapshots.dropOthers(plain, slice.snapshots());
+            slices.add(Snapshots.taking(plain, slice.snapshots()));
         }
         return slices;
     }
@@ -384,6 +404,7 @@ final class PipelineStage implements AutoCloseable {
     private Frame sampled(BatchHead head, MemorySegment output, List<Integer> busyBefore, long begun) {
         var tokens = new ArrayList<Frame.SampledToken>();
         var unknown = new ArrayList<Long>();
+        var guesses = new ArrayList<Frame.Guess>();
         int width = stage.outputWidth();
         if (logits.length != width) {
             logits = new float[width];
@@ -421,11 +442,15 @@ final class PipelineStage implements AutoCloseable {
                         break;
                     }
                 }
+                if (guessing != null) {
+                    guessing.guess(slice, tokens.getLast(), guesses);
+                }
             }
             at += (scores ? slice.tokenCount() : 1 + drafted.size()) * rowBytes;
         }
         return unknown.isEmpty()
-                ? new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens)
+                ? new Frame.TokensSampled(
+                        head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens, guesses)
                 : failed(head, unknown, ErrorCode.NOT_FOUND, "it was not told how to sample");
     }
 
@@ -475,6 +500,9 @@ final class PipelineStage implements AutoCloseable {
         }
         samplings.put(
                 open.session(), new StageSampling(open, open.sampling().needsVocabulary() ? tokenizer.get() : null));
+        if (guessing != null) {
+            guessing.open(open);
+        }
     }
 
     void learn(Frame.SequenceTokens tokens) {
@@ -506,6 +534,10 @@ final class PipelineStage implements AutoCloseable {
         closeMemory(session);
         samplings.remove(session);
         copies.forget(session);
+        snapshotCopies.forget(session);
+        if (guessing != null) {
+            guessing.close(session);
+        }
         log.drop(session);
     }
 

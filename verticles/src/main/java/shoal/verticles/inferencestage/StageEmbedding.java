@@ -49,7 +49,7 @@ final class StageEmbedding implements AutoCloseable {
         if (stage.pooling() == null || stage.layersHere() < stage.range().count()) {
             throw new IllegalStateException("layers " + stage.range() + " are not ready to embed texts");
         }
-        int hidden = stage.config().hidden();
+        int hidden = stage.inputWidth();
         int tokens = batch.head().tokenCount();
         long bytes = (long) tokens * (stage.isFirst() ? Integer.BYTES : Float.BYTES * hidden);
         Bounds.requireRange("tokens of a batch", tokens, 1, TextBatchHead.mostTokens(hidden));

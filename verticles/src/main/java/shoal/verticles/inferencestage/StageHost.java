@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -38,8 +38,6 @@ public final class StageHost implements AutoCloseable {
     /** Names the one order of sums of all CPU kernels; another name when {@code SumOrder} changes, by whatever bit. */
     private static final String SUM_ORDER = "lanes-16, constants scaled first, powers of two for 256";
 
-    private static final int MAX_PAGES = 1 << 24;
-
     /** Short: somebody may come who waits for a stage. */
     private static final long SETTLING_NANOS = 50_000_000;
 
@@ -47,6 +45,10 @@ public final class StageHost implements AutoCloseable {
     private final String kernelsName;
     private final String order;
     private final int maxContext;
+
+    /** A stage is refused if a sequence of this length does not fit. */
+    private final int leastContext;
+
     private final CacheType cacheType;
     private final long memoryBytes;
     private final @Nullable SpeedBook speeds;
@@ -76,6 +78,14 @@ public final class StageHost implements AutoCloseable {
      * @param tokenBytes that a token passes
      */
     record Open(Local.LoadedShard shard, ModelFile file, Stage stage, String kind, long tokenBytes) {
+        /** Whether the other is another cut of the same layers, which is dropped once this one computes. */
+        boolean replaces(Open other) {
+            return other != this
+                    && shard.piecesRoot().equals(other.shard.piecesRoot())
+                    && stage.range().first() <= other.stage.range().last()
+                    && other.stage.range().first() <= stage.range().last();
+        }
+
         void close() {
             stage.close();
             file.close();
@@ -109,6 +119,7 @@ public final class StageHost implements AutoCloseable {
         speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
         order = kernels.keepsSumOrder() ? SUM_ORDER : kernels.name();
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
+        leastContext = compute.contextLength() == 0 ? ContextMemory.LEAST_CONTEXT : maxContext;
         cacheType = CacheType.of(compute.cache());
         memoryBytes = compute.memoryBytes() == 0 ? machineMemoryBytes() : compute.memoryBytes();
         fillBytes = compute.memoryBytes() == 0 ? memoryBytes / 2 : memoryBytes;
@@ -143,15 +154,27 @@ public final class StageHost implements AutoCloseable {
         return order;
     }
 
-    /** Pages of keys and values that a stage has room for: what weights leave, in equal shares, and one whole context at least. */
-    int pages(Stage stage) {
+    /** Stages get equal shares of what the weights leave, and one whole context at least. */
+    StageRoom room(Stage stage) {
         List<Open> all = usable();
         long weights = all.stream()
                 .mapToLong(known -> known.stage().memory().weightsBytes())
                 .sum();
         long share = (fillBytes - weights) / Math.max(1, all.size());
-        long context = Math.ceilDiv(stage.contextLength(), CacheShape.PAGE_POSITIONS);
-        return (int) Math.clamp(share / Math.max(1, stage.pageBytes()), context, MAX_PAGES);
+        List<StageMemory> together = all.stream()
+                .filter(other -> all.stream().noneMatch(own -> own.stage() == stage && own.replaces(other)))
+                .map(known -> known.stage().memory())
+                .toList();
+        int context = Math.clamp(
+                StageRoom.longestContext(together, memoryBytes),
+                Math.min(leastContext, stage.contextLength()),
+                stage.contextLength());
+        return StageRoom.of(stage.memory(), share, context);
+    }
+
+    /** The model families that stages can be opened for. */
+    public static List<String> architectures() {
+        return Architectures.names();
     }
 
     /** What stages may take in all. */
@@ -188,6 +211,7 @@ public final class StageHost implements AutoCloseable {
                     : new ComingTensors(file, wish.layers(), coming, early != null && kernels.readsWeightsInPlace());
             Stage stage = Architectures.open(
                     tensors == null ? file : tensors, wish.layers(), new StageSettings(kernels, maxContext, cacheType));
+            stage.passedOver().forEach(note -> LOG.info("{}", note));
             if (tensors != null && early != null && !tensors.isWhole()) {
                 return arrive(wish, file, stage, tensors, needed, early);
             }
@@ -277,8 +301,8 @@ public final class StageHost implements AutoCloseable {
     /** Keeps what the layers need for them while they are opened; says how many bytes. */
     private synchronized long reserve(ModelFile file, LayerRange layers) {
         StageMemory needs = Architectures.memory(file.header(), layers, cacheType);
-        int context = Math.min(maxContext, Architectures.config(file.header()).contextLength());
-        long needed = needs.totalBytes(1, context);
+        int context = Math.min(leastContext, Architectures.config(file.header()).contextLength());
+        long needed = StageRoom.neededBytes(needs, context);
         long taken = reservedBytes
                 + open.stream().mapToLong(stage -> stage.shard().memoryBytes()).sum();
         if (needed > memoryBytes - taken) {

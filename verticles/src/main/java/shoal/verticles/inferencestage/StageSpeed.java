@@ -22,8 +22,7 @@ final class StageSpeed {
         int tokens = Math.min(MAX_TOKENS, stage.contextLength());
         try (SequenceMemory sequence = stage.openSequence();
                 Arena arena = Arena.ofConfined()) {
-            MemorySegment input =
-                    arena.allocate((long) Float.BYTES * stage.config().hidden(), Float.BYTES);
+            MemorySegment input = arena.allocate((long) Float.BYTES * stage.inputWidth(), Float.BYTES);
             MemorySegment output = arena.allocate((long) Float.BYTES * stage.outputWidth(), Float.BYTES);
             for (int position = 0; position < tokens && (position == 0 || System.nanoTime() < until); position++) {
                 int start = stage.pooling() == null ? position : 0; // An encoder cannot continue a sequence.

@@ -132,7 +132,7 @@ final class StandBy {
         }
         var head =
                 new BatchHead(PIPELINE, Epoch.FIRST, number, 0, 1, List.of(new Slice(SESSION, position, count, true)));
-        int hidden = stage.config().hidden();
+        int hidden = stage.inputWidth();
         Frame made = stage.isFirst()
                 ? runs.run(task, new Frame.TokenBatch(head, Collections.nCopies(count, 0)))
                 : runs.run(

@@ -16,16 +16,20 @@ import shoal.codec.wire.ActivationType;
 final class WireRows {
     private static final int MAX_FREE = 16;
 
-    private final int width;
-    private final ActivationCodec codec;
+    private final int inputWidth;
+    private final int outputWidth;
+    private final ActivationCodec decoder;
+    private final ActivationCodec encoder;
     private final ArrayDeque<ByteBuffer> free = new ArrayDeque<>();
     private MemorySegment in = MemorySegment.NULL;
     private MemorySegment out = MemorySegment.NULL;
 
-    /** @param width values of a row */
-    WireRows(int width) {
-        this.width = width;
-        codec = new ActivationCodec(width);
+    /** Takes the values of a row that comes in and of one that goes on. */
+    WireRows(int inputWidth, int outputWidth) {
+        this.inputWidth = inputWidth;
+        this.outputWidth = outputWidth;
+        decoder = new ActivationCodec(inputWidth);
+        encoder = new ActivationCodec(outputWidth);
     }
 
     /** F32 rows to compute on. On the computing thread. */
@@ -34,9 +38,9 @@ final class WireRows {
         if (type == ActivationType.F32) {
             return from;
         }
-        long bytes = (long) Float.BYTES * rows * width;
+        long bytes = (long) Float.BYTES * rows * inputWidth;
         in = atLeast(in, bytes);
-        codec.decode(type, from, rows, in);
+        decoder.decode(type, from, rows, in);
         return in.asSlice(0, bytes);
     }
 
@@ -48,8 +52,8 @@ final class WireRows {
 
     /** F32 rows as they travel, in a buffer that is to be {@link #giveBack given back}. On the computing thread. */
     ByteBuffer encode(ActivationType type, MemorySegment values, int rows) {
-        ByteBuffer buffer = take(rows * type.sizeBytes(width));
-        codec.encode(type, values, rows, MemorySegment.ofBuffer(buffer));
+        ByteBuffer buffer = take(rows * type.sizeBytes(outputWidth));
+        encoder.encode(type, values, rows, MemorySegment.ofBuffer(buffer));
         return buffer;
     }
 

@@ -331,7 +331,8 @@ public final class RoleProcess {
                 stages == null ? StageHost.machineMemoryBytes() : stages.memoryBytes(),
                 stages == null ? "none" : stages.kernelsName(),
                 stages == null ? List.of() : StageHost.devices(),
-                stages == null ? List::of : stages::speeds);
+                stages == null ? List::of : stages::speeds,
+                stages == null ? List.of() : StageHost.architectures());
         deploy(vertx, new DhtVerticle(quic, bus, bootstrap, name, role));
         if (role != Role.COORDINATOR) {
             deploy(vertx, new PieceServerVerticle(quic, files, bus, profile));

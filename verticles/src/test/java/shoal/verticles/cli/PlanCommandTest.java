@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.TinyModels;
 import shoal.verticles.config.Home;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -167,5 +168,29 @@ class PlanCommandTest {
                 run("plan", "~/" + home.relativize(Path.of(MODEL).toRealPath()), "--nodes=~/" + home.relativize(file)),
                 err::toString);
         assertEquals(clean, out.toString(StandardCharsets.UTF_8));
+    }
+
+    /** The model has one attention layer with 2 heads of 16, and two DeltaNet layers with 4 states of 16 x 16 and 3 rows of 128. */
+    @Test
+    void memoryFollowsTheLayoutAndAPlanHoldsItsContext() throws IOException {
+        String model = TinyModels.file("qwen35-nextn").toString();
+        assertEquals(0, run("inspect", model, "--context", "1k", "--json"), err::toString);
+        JsonNode memory = JsonMapper.shared().readTree(out.toByteArray()).path("memory");
+        long perToken = 2 * 2 * 2 * 16 * 2; // The draft block has keys and values too.
+        long state = 2 * (4 * 16 * 16 + 3 * 128) * 4;
+        assertEquals(
+                1024 * perToken + 3 * state, memory.at("/context_bytes/1024").asLong(), memory::toString);
+
+        String desk = nodes("{'nodes': [{'name': 'desk', 'memory': '700K'}]}").toString();
+        out.reset();
+        assertEquals(0, run("plan", model, "--nodes", desk, "--context", "1k", "--json"), err::toString);
+        assertEquals(
+                memory.path("context_bytes"),
+                JsonMapper.shared().readTree(out.toByteArray()).at("/memory/0/context_bytes"));
+        assertEquals(1, run("plan", model, "--nodes", desk, "--context", "4k"));
+        assertEquals(1, run("inspect", model, "--context", "128k"));
+        assertTrue(
+                err.toString().contains("too little memory") && err.toString().contains("allowed are 1..4096"),
+                err::toString);
     }
 }

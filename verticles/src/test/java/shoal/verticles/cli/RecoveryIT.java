@@ -27,18 +27,20 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.TinyModels;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Stages, and then the rendezvous, are killed at any moment while answers are under way, and machines with other kernels take over: not a
- * token is lost, doubled or different, and each answer says who computed it. {@link StandbyIT} kills coordinators.
+ * token is lost, doubled or different, and each answer says who computed it. {@link StandbyIT} kills coordinators. The model has a
+ * recurrent state and a draft block.
  */
 final class RecoveryIT {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration BOUND = Duration.ofSeconds(180);
     private static final int STREAMS = 8;
-    private static final int TOKENS = 120;
+    private static final int TOKENS = 300;
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -67,7 +69,7 @@ final class RecoveryIT {
     void answersSurviveTheirStages() throws Exception {
         long seed = RunSeed.of(getClass());
         var random = new Random(seed);
-        Path seeds = program.seeds(Program.MODEL, 2);
+        Path seeds = program.seeds(TinyModels.fileOr("qwen35-nextn", Program.MODEL), 2);
         var rendezvous = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString());
         String bootstrap = rendezvous.awaitReady().toString();
         var coordinator = program.role(
@@ -127,6 +129,7 @@ final class RecoveryIT {
     private HttpRequest request(int number, boolean stream) {
         String body = "{\"prompt\":\"Once upon a time number " + number + "\",\"max_tokens\":" + TOKENS
                 + ",\"temperature\":" + number % 2 + ",\"seed\":" + number + ",\"stream\":" + stream
+                + Streams.NO_END
                 + switch (number % 4) {
                     case 2 -> ",\"frequency_penalty\":0.7}";
                     case 3 -> ",\"response_format\":{\"type\":\"json_object\"}}";

@@ -28,6 +28,10 @@ import tools.jackson.databind.json.JsonMapper;
 /** Clients of a coordinator's HTTP server: several answers at once, heard line by line. */
 final class Streams implements AutoCloseable {
     static final JsonMapper JSON = JsonMapper.builder().build();
+
+    /** This bans the end tokens of the tiny Qwen models, whose random answers would end early. */
+    static final String NO_END = ",\"logit_bias\":{\"286\":-100,\"288\":-100}";
+
     private static final Duration BOUND = Duration.ofSeconds(120);
     private static final long BETWEEN_NANOS = 100_000_000;
 
@@ -119,7 +123,7 @@ final class Streams implements AutoCloseable {
         String body = "{\"model\":\"" + model + "\",\"prompt\":\"Once upon a time number " + number
                 + "\",\"max_tokens\":" + tokens
                 + ",\"temperature\":" + number % 2 + ",\"seed\":" + number
-                + (resumable ? ",\"stream_options\":{\"resumable\":true}" : "") + ",\"stream\":true}";
+                + NO_END + (resumable ? ",\"stream_options\":{\"resumable\":true}" : "") + ",\"stream\":true}";
         return HttpRequest.newBuilder(URI.create(base + "/completions"))
                 .timeout(BOUND)
                 .header("Content-Type", "application/json")
@@ -300,5 +304,18 @@ final class Streams implements AutoCloseable {
     public void close() {
         readers.shutdownNow();
         http.shutdownNow();
+    }
+
+    /** The value of one of the coordinator's counters. */
+    long counter(String name) throws IOException, InterruptedException {
+        HttpRequest ask = HttpRequest.newBuilder(URI.create(base).resolve("/metrics"))
+                .timeout(BOUND)
+                .build();
+        return http.send(ask, HttpResponse.BodyHandlers.ofString())
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(name))
+                .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
     }
 }

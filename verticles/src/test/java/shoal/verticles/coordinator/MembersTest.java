@@ -8,8 +8,9 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -36,8 +37,10 @@ final class MembersTest implements Watch.Listener {
         vertx.close().await();
     }
 
-    @Test
-    void aNodeThatPredatesEmbeddingsIsLeftOutAndNamed() {
+    @ParameterizedTest
+    @CsvSource({"bert, true, false, embedding models", "qwen35, false, false, qwen35 models", "llama, false, true, IQ1"
+    })
+    void aNodeThatPredatesAModelIsLeftOutAndNamed(String family, boolean embeds, boolean newerTypes, String lacked) {
         QuicEndpoint own = endpoint(Role.COORDINATOR);
         NodeId older = olderNode();
         Promise<String> waiting = Promise.promise();
@@ -48,14 +51,14 @@ final class MembersTest implements Watch.Listener {
             members.ask(older, "is up")
                     .compose(_ -> {
                         assertTrue(members.isWorking(older));
-                        members.requireEmbeddings();
+                        members.require(new NodeNeeds(family, embeds, newerTypes));
                         assertFalse(members.isWorking(older));
                         return members.await(1, waiting::tryComplete);
                     })
                     .onFailure(waiting::tryFail);
         });
         String reason = waiting.future().await();
-        assertTrue(reason.contains(older.toShortHex() + " is too old for embedding models"), reason);
+        assertTrue(reason.contains(older.toShortHex() + " is too old for " + lacked), reason);
     }
 
     private NodeId olderNode() {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -14,6 +15,8 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -32,6 +35,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.verticles.TinyModels;
 
 /** What a node that stands by keeps of another one's keys and values, and what it refuses. */
 class CopyShelfTest {
@@ -158,6 +162,50 @@ class CopyShelfTest {
             assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 17, bytes(memory, 0, 17))));
             assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 16, new byte[10])));
             assertEquals(0, shelf.sizeBytes());
+        }
+    }
+
+    /** The first layer has a state and no pages. */
+    @Test
+    void aSnapshotCountsOnceItIsWholeAndKeepsToTheBound() throws IOException {
+        var layer = new LayerRange(0, 0);
+        try (ModelFile model = ModelFile.open(TinyModels.file("qwen35"));
+                Stage recurrent = Architectures.open(model, layer, StageSettings.of(kernels))) {
+            var state = new byte[(int) recurrent.memory().snapshotBytes()];
+            new Random(1).nextBytes(state);
+            int half = state.length / 2;
+            BiFunction<Integer, Integer, Frame.SnapshotPart> part = (length, offset) -> new Frame.SnapshotPart(
+                    7,
+                    Hash256.ZERO,
+                    layer,
+                    5,
+                    length,
+                    state.length,
+                    offset,
+                    "order",
+                    ByteBuffer.wrap(state, offset, half));
+            for (int room = 1; room <= 2; room++) {
+                try (var shelf = new CopyShelf((long) room * state.length)) {
+                    shelf.put(recurrent, part.apply(256, 0));
+                    shelf.put(recurrent, part.apply(256, half));
+                    shelf.put(recurrent, part.apply(512, 0));
+                    shelf.put(recurrent, part.apply(768, half));
+                    assertEquals(
+                            room == 1 ? Map.of() : Map.of(5L, 256),
+                            shelf.held(7, recurrent).positions());
+                    assertEquals(room * state.length, shelf.sizeBytes());
+                    shelf.put(recurrent, part.apply(512, half));
+                    assertNull(shelf.take(7, recurrent, 5, 256));
+                    try (SequenceMemory taken = shelf.take(7, recurrent, 5, 512)) {
+                        var back = new byte[state.length];
+                        taken.copySnapshotTo(512, MemorySegment.ofArray(back));
+                        assertArrayEquals(state, back);
+                    }
+                    assertEquals(0, shelf.sizeBytes());
+                    assertThrows(MalformedException.class, () -> shelf.put(stage, part.apply(256, 0)));
+                }
+            }
+            assertThrows(MalformedException.class, () -> new CopyShelf(half).put(recurrent, part.apply(256, 0)));
         }
     }
 }

@@ -6,18 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -27,7 +22,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.generate.PromptLookup;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -40,30 +34,13 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
-import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
-import shoal.codec.base.Contact;
-import shoal.codec.base.Endpoint;
-import shoal.codec.base.Epoch;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
-import shoal.codec.base.NodeId;
-import shoal.codec.command.Command;
-import shoal.codec.command.Result;
-import shoal.codec.pipeline.CopiedPages;
-import shoal.codec.pipeline.Scheduler;
-import shoal.codec.pipeline.Scheduler.Effect;
-import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.FrameDecoder;
-import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
-import shoal.codec.wire.StreamKind;
 
 /** The scheduler over real layers in one thread: each of many generations says what it says alone, whoever takes over meanwhile. */
 class PipelineStageTest {
@@ -71,10 +48,7 @@ class PipelineStageTest {
             .resolve("verticles/src/main/resources/models/stories-q8_0.gguf");
     private static final int LAYERS = 8;
     private static final int STAGES = 2;
-    private static final int TOKENS = 30;
-
-    /** That a stage takes for a micro-batch. */
-    private static final int BUSY_MICROS = 500;
+    private static final int TOKENS = StageLoop.TOKENS;
 
     /** Of copies that all sequences have room in; and with which some lose their place. */
     private static final long ALL = 1 << 26;
@@ -137,208 +111,6 @@ class PipelineStageTest {
         return Arrays.stream(tokenizer.encode(prompt, true, true)).boxed().toList();
     }
 
-    /** Coordinator and stages, with a clock that goes on by a step a frame. */
-    private static final class Loop implements AutoCloseable {
-        private final List<Stage> layers;
-        private ActivationType type;
-        private final long stepNanos;
-        private final long copyBytes;
-        private final Scheduler scheduler;
-        private final PipelineStage[] stages = new PipelineStage[STAGES];
-
-        /** Of the nodes that stand by, one for each stage. */
-        private final CopyShelf[] shelves = new CopyShelf[STAGES];
-
-        private final ArrayDeque<Input> inputs = new ArrayDeque<>();
-        private final Map<Long, List<Integer>> said = new HashMap<>();
-        private final Map<Long, String> ended = new HashMap<>();
-        private final Map<Long, Effect.PromptRead> read = new HashMap<>();
-        private Epoch epoch = Epoch.FIRST;
-        private long now;
-        private float lastLogProbability;
-        private int sliced;
-        private int drafted;
-        private int replayed;
-
-        Loop(List<Stage> layers, ActivationType type, long stepNanos, long copyBytes) {
-            this.layers = layers;
-            this.copyBytes = copyBytes;
-            this.type = type;
-            this.stepNanos = stepNanos;
-            scheduler = new Scheduler(
-                            7,
-                            new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
-                            (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most))
-                    .reportingCacheHits();
-            for (int stage = 0; stage < STAGES; stage++) {
-                shelves[stage] = new CopyShelf(copyBytes);
-                stages[stage] = fresh(stage);
-            }
-            join(Set.of(0, 1), Map.of());
-        }
-
-        /** A node that stood by; another one stands by for it. */
-        private PipelineStage fresh(int stage) {
-            CopyShelf shelf = shelves[stage];
-            shelves[stage] = new CopyShelf(copyBytes);
-            return new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
-        }
-
-        private void join(Set<Integer> fresh, Map<Integer, CopiedPages> copies) {
-            epoch = epoch.next();
-            for (PipelineStage stage : stages) {
-                stage.join(epoch);
-            }
-            inputs.add(new Input.Ready(epoch, STAGES, 1000, fresh, copies, false));
-        }
-
-        void takeOver(int stage) {
-            inputs.removeIf(input -> input instanceof Input.Done || input instanceof Input.Failed); // under way
-            inputs.add(new Input.Lost("a machine is gone"));
-            stages[stage].close();
-            Result.HeldCopies held = shelves[stage].held(7, layers.get(stage));
-            stages[stage] = fresh(stage);
-            join(Set.of(stage), Map.of(stage, new CopiedPages(held.positions(), 1)));
-        }
-
-        void submit(long session, List<Integer> prompt, Sampling sampling) {
-            submit(session, prompt, sampling, false);
-        }
-
-        void submit(long session, List<Integer> prompt, Sampling sampling, boolean scored) {
-            said.put(session, new ArrayList<>());
-            inputs.add(new Input.Submit(new Scheduler.Request(
-                    session,
-                    prompt,
-                    prompt.size(),
-                    SamplingState.START,
-                    TOKENS,
-                    tokenizer.endOfGeneration(),
-                    sampling,
-                    10,
-                    "user",
-                    scored)));
-        }
-
-        /** @return false when nothing is left to do */
-        boolean step() {
-            Input input = inputs.poll();
-            if (input == null) {
-                return false;
-            }
-            now += stepNanos;
-            List.copyOf(scheduler.handle(input, now)).forEach(this::carryOut);
-            return true;
-        }
-
-        private void carryOut(Effect effect) {
-            switch (effect) {
-                case Effect.Send(Frame frame) -> take(0, frame);
-                case Effect.SendAgain(Frame.Replay replay) -> {
-                    replayed++;
-                    take(replay.head().stage(), replay);
-                }
-                case Effect.Release(Frame.Release release) -> {
-                    for (PipelineStage stage : stages) {
-                        stage.release(release);
-                    }
-                }
-                case Effect.PromptRead prompt -> read.put(prompt.session(), prompt);
-                case Effect.Emit emit -> {
-                    said.get(emit.session()).add(emit.token());
-                    lastLogProbability = emit.logProbability();
-                }
-                case Effect.Finish(long session, Frame.StopReason reason) -> ended.put(session, reason.name());
-                case Effect.Fail fail -> throw new AssertionError(fail.toString());
-                case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
-                case Effect.Proven _ -> {}
-            }
-        }
-
-        private void take(int stage, Frame frame) {
-            Frame result = switch (frame) {
-                case Frame.TokenBatch batch -> {
-                    BatchHead head = batch.head();
-                    sliced = Math.max(sliced, head.slices().size());
-                    drafted += head.slices().stream()
-                            .mapToInt(slice -> slice.drafted().size())
-                            .sum();
-                    yield stages[stage].run(task(stage), batch);
-                }
-                case Frame.Activation batch -> stages[stage].run(task(stage), batch);
-                case Frame.Replay(BatchHead head) -> stages[stage].replay(task(stage), head);
-                case Frame.OpenSequence open -> {
-                    if (stage + 1 < STAGES) {
-                        yield open.next();
-                    }
-                    stages[stage].open(open);
-                    yield null;
-                }
-                case Frame.SequenceTokens tokens -> {
-                    if (stage + 1 < STAGES) {
-                        yield tokens.next();
-                    }
-                    stages[stage].learn(tokens);
-                    yield null;
-                }
-                default -> throw new AssertionError(frame.toString());
-            };
-            switch (result) {
-                case null -> {}
-                case Frame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
-                case Frame.StageFailed failed -> inputs.add(new Input.Failed(failed));
-                default -> take(stage + 1, result);
-            }
-            if (result instanceof Frame.Activation sent) {
-                stages[stage].rows().giveBack(sent.values());
-            }
-            copy(stage);
-        }
-
-        /** What is new goes to the node that stands by, as the wire has it. */
-        private void copy(int stage) {
-            for (Frame.KeyValues pages = stages[stage].nextCopy(task(stage), "order");
-                    pages != null;
-                    pages = stages[stage].nextCopy(task(stage), "order")) {
-                new FrameDecoder(StreamKind.STAGE)
-                        .feed(
-                                ByteBuffer.wrap(FrameEncoder.toBytes(pages)),
-                                frame -> shelves[stage].put(layers.get(stage), (Frame.KeyValues) frame));
-            }
-        }
-
-        /** By the loop's clock, not by this machine's: whether drafts are worth while depends on it. */
-        private static Frame.TokensSampled timed(Frame.TokensSampled frame) {
-            List<Integer> busy = Collections.nCopies(frame.busyMicros().size(), BUSY_MICROS);
-            return new Frame.TokensSampled(frame.pipeline(), frame.epoch(), frame.microBatch(), busy, frame.tokens());
-        }
-
-        private Command.ExecuteTask task(int stage) {
-            var contact = new Contact(new NodeId(Hash256.ZERO), List.of(new Endpoint("127.0.0.1", 9)));
-            return new Command.ExecuteTask(
-                    7,
-                    epoch,
-                    stage,
-                    stage,
-                    layers.get(stage).range(),
-                    Hash256.ZERO,
-                    stage + 1 < STAGES ? contact : null,
-                    contact,
-                    type,
-                    512,
-                    false,
-                    new Command.Term(Hash256.ZERO, 1));
-        }
-
-        @Override
-        public void close() {
-            for (int stage = 0; stage < STAGES; stage++) {
-                stages[stage].close();
-                shelves[stage].close();
-            }
-        }
-    }
-
     private static Map<Long, List<Integer>> run(ActivationType type, long stepNanos, int takeOvers) {
         return run(type, stepNanos, takeOvers, 0);
     }
@@ -349,7 +121,7 @@ class PipelineStageTest {
 
     private static Map<Long, List<Integer>> run(
             List<Stage> layers, ActivationType type, long stepNanos, int takeOvers, long copyBytes) {
-        try (Loop loop = new Loop(layers, type, stepNanos, copyBytes)) {
+        try (StageLoop loop = new StageLoop(tokenizer, layers, type, stepNanos, copyBytes)) {
             for (int i = 0; i < PROMPTS.size(); i++) {
                 loop.submit(i + 1, tokens(PROMPTS.get(i)), sampling(i));
                 while (i < 4 && loop.said.get(i + 1L).size() < 3) {
@@ -424,7 +196,7 @@ class PipelineStageTest {
     void promptScoresAreTheSoftmaxOfOnePassAcrossPartsTheCacheAndFailovers() {
         List<Integer> first = tokens(SHARED.repeat(4) + "she saw a cat.");
         List<Integer> second = tokens(SHARED.repeat(3) + "her ball was gone.");
-        try (Loop loop = new Loop(OPEN, ActivationType.F32, 1000, 0)) {
+        try (StageLoop loop = new StageLoop(tokenizer, OPEN, ActivationType.F32, 1000, 0)) {
             loop.submit(1, first, sampling(2).withLogprobs(2), true);
             loop.submit(2, tokens("Tom said"), sampling(0));
             for (int lost = 0; lost < STAGES; lost++) {
@@ -486,11 +258,11 @@ class PipelineStageTest {
         try (ModelFile model = ModelFile.open(path);
                 Stage first = Architectures.open(model, new LayerRange(0, 2), settings);
                 Stage last = Architectures.open(model, new LayerRange(3, 5), settings);
-                Loop cached = new Loop(List.of(first, last), ActivationType.F32, 1000, 0);
-                Loop fresh = new Loop(List.of(first, last), ActivationType.F32, 1000, 0)) {
+                StageLoop cached = new StageLoop(tokenizer, List.of(first, last), ActivationType.F32, 1000, 0);
+                StageLoop fresh = new StageLoop(tokenizer, List.of(first, last), ActivationType.F32, 1000, 0)) {
             cached.submit(1, before, sampling(1));
             while (cached.step()) {}
-            for (Loop loop : List.of(cached, fresh)) {
+            for (StageLoop loop : List.of(cached, fresh)) {
                 loop.submit(2, changed, sampling(1));
                 while (loop.step()) {}
             }
@@ -502,7 +274,7 @@ class PipelineStageTest {
 
     @Test
     void anOlderNodeThatTakesOverIsNotSentRowsInTheFormerEncoding() {
-        try (Loop loop = new Loop(OPEN, ActivationType.F16_SCALED, 1000, 0)) {
+        try (StageLoop loop = new StageLoop(tokenizer, OPEN, ActivationType.F16_SCALED, 1000, 0)) {
             loop.submit(1, tokens(PROMPTS.getFirst()), sampling(0));
             while (loop.said.get(1L).size() < 3) {
                 assertTrue(loop.step());

@@ -32,7 +32,7 @@ class WireRowsTest {
     @EnumSource(ActivationType.class)
     void comesBackAsNearAsItsTypeAllows(ActivationType type) {
         float[] values = values();
-        var rows = new WireRows(COUNT);
+        var rows = new WireRows(COUNT, COUNT);
         ByteBuffer sent = rows.encode(type, MemorySegment.ofArray(values), 1);
         assertEquals(type.sizeBytes(COUNT), sent.remaining());
         float[] back = rows.decode(type, sent, 1).toArray(ValueLayout.JAVA_FLOAT_UNALIGNED);
@@ -51,7 +51,7 @@ class WireRowsTest {
     /** Else the rows of one micro-batch overwrite those of another that are still on their way. */
     @Test
     void aBufferIsLentToOneAtATime() {
-        var rows = new WireRows(COUNT);
+        var rows = new WireRows(COUNT, COUNT);
         ByteBuffer small = rows.take(64);
         ByteBuffer large = rows.take(4096);
         rows.giveBack(small.position(small.limit())); // as they are once they were sent
@@ -62,7 +62,7 @@ class WireRowsTest {
     /** Blocks are those of GGML: the engine's own reader of weights reads them. */
     @Test
     void eightBitsAreWhatWeightsHave() {
-        var rows = new WireRows(COUNT);
+        var rows = new WireRows(COUNT, COUNT);
         ByteBuffer sent = rows.encode(ActivationType.Q8_0, MemorySegment.ofArray(values()), 1);
         float[] read = new float[COUNT];
         ScalarOperations.dequantizer(GgmlType.Q8_0).dequantise(MemorySegment.ofBuffer(sent), 0, COUNT, read, 0);

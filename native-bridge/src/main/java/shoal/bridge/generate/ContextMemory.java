@@ -1,0 +1,109 @@
+package shoal.bridge.generate;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelLayout;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.PlacementPlan;
+import shoal.codec.pipeline.SnapshotPlan;
+
+/** What a sequence takes in the stages of a model, and what travels between them, from the model's metadata alone. */
+public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType type) {
+    /** Unless a context length is set, a stage needs room for so many positions only. */
+    public static final int LEAST_CONTEXT = 4096;
+
+    private static final int[] USUAL_CONTEXTS = {LEAST_CONTEXT, 32_768, 131_072};
+
+    /** Bandwidth is not measured, so a link counts as one gigabit a second. */
+    private static final int NANOS_PER_BYTE = 8;
+
+    public static ContextMemory of(Gguf header, CacheType type) {
+        return new ContextMemory(Architectures.config(header), Architectures.layout(header), type);
+    }
+
+    /** Keys and values, the live state, and the snapshots that a sequence cannot run without. */
+    private long bytes(LayerRange layers, int positions) {
+        CacheShape shape = layout.cacheWithDraft(layers, type);
+        return shape.bytesPerPosition() * positions + SnapshotPlan.LEAST_STATES * shape.snapshotBytes();
+    }
+
+    /** The context that must fit. @param chosen by the user, or 0 */
+    private int required(int chosen) {
+        return Math.min(config.contextLength(), chosen == 0 ? LEAST_CONTEXT : chosen);
+    }
+
+    /** The bytes of one sequence for the usual context lengths, the model's own and a chosen one, shortest first. */
+    private Map<Integer, Long> byContext(LayerRange layers, int chosen) {
+        var bytes = new TreeMap<Integer, Long>();
+        IntStream.concat(IntStream.of(USUAL_CONTEXTS), IntStream.of(chosen, config.contextLength()))
+                .map(this::required)
+                .forEach(positions -> bytes.put(positions, bytes(layers, positions)));
+        return bytes;
+    }
+
+    /** What a stage that begins with this layer receives for each token, in F32. */
+    private long inputBytes(int firstLayer) {
+        return firstLayer == 0 ? Integer.BYTES : (long) Float.BYTES * layout.rowWidth(firstLayer);
+    }
+
+    /** For the planner. @param chosen the context length, or 0 */
+    public CutCosts cuts(List<LayerRange> parts, int chosen) {
+        return new CutCosts() {
+            @Override
+            public long wayNanos(int part) {
+                return NANOS_PER_BYTE
+                        * Math.max(0, inputBytes(parts.get(part).first()) - (long) Float.BYTES * config.hidden());
+            }
+
+            @Override
+            public long contextBytes(int firstPart, int lastPart) {
+                return bytes(
+                        new LayerRange(
+                                parts.get(firstPart).first(),
+                                parts.get(lastPart).last()),
+                        required(chosen));
+            }
+        };
+    }
+
+    /** For each stage of a plan its memory and its traffic, with keys as in JSON. */
+    public List<Map<String, Object>> report(
+            List<LayerRange> parts, List<Long> partBytes, PlacementPlan plan, int chosen) {
+        var stages = new ArrayList<Map<String, Object>>();
+        for (PlacementPlan.Run run : plan.runs()) {
+            var layers = new LayerRange(
+                    parts.get(run.firstPart()).first(),
+                    parts.get(run.lastPart()).last());
+            long weights = partBytes.subList(run.firstPart(), run.lastPart() + 1).stream()
+                    .mapToLong(Long::longValue)
+                    .sum();
+            stages.add(report(layers, weights, chosen));
+        }
+        return stages;
+    }
+
+    /** The same for one stage. */
+    public Map<String, Object> report(LayerRange layers, long weightsBytes, int chosen) {
+        CacheShape shape = layout.cacheWithDraft(layers, type);
+        var stage = new LinkedHashMap<String, Object>();
+        stage.put("layers", List.of(layers.first(), layers.last()));
+        stage.put("input_bytes_per_token", inputBytes(layers.first()));
+        stage.put("weights_bytes", weightsBytes);
+        stage.put("cache_type", type.name().toLowerCase(Locale.ROOT));
+        stage.put("cache_bytes_per_token", shape.bytesPerPosition());
+        stage.put("snapshot_bytes", shape.snapshotBytes());
+        stage.put("context_bytes", byContext(layers, chosen));
+        return stage;
+    }
+}

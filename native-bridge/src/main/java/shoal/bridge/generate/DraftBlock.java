@@ -1,0 +1,205 @@
+package shoal.bridge.generate;
+
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.Batch;
+import shoal.bridge.model.Stage;
+import shoal.bridge.model.sampling.Sampler;
+import shoal.bridge.model.sampling.TokenHistory;
+import shoal.codec.base.MalformedException;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
+
+/**
+ * Guesses tokens with the block that a model carries for that (multi-token prediction: DeepSeek-V3 report, section 2.2). The block reads
+ * each token together with the model's final state of the position before. Guesses never change a text, so a state that is missing
+ * after a fork or a failover is replaced by zeros. One thread at a time.
+ */
+public final class DraftBlock {
+    private static final System.Logger LOG = System.getLogger(DraftBlock.class.getName());
+
+    /** While nobody asks for guesses, the block reads so many positions at once, which makes it nearly free. */
+    private static final int MOST_UNREAD = 32;
+
+    private static final TokenHistory NO_HISTORY = new TokenHistory(new int[0]);
+
+    private final Stage block;
+    private final int hidden;
+    private final int width;
+    private final float[] logits;
+    private float[] modelStates = {};
+    private float[] input = {};
+    private float[] ownStates = {};
+    private boolean damaged;
+
+    private DraftBlock(Stage block) {
+        this.block = block;
+        hidden = block.config().hidden();
+        width = hidden + 1;
+        logits = new float[block.outputWidth()];
+    }
+
+    /** Null if the stage has no draft block. */
+    public static @Nullable DraftBlock of(Stage stage) {
+        Stage block = stage.draftBlock();
+        return block == null ? null : new DraftBlock(block);
+    }
+
+    /** A sampler that draws the same random numbers as the model's but needs no earlier tokens. */
+    public static Sampler samplerLike(Sampling model) {
+        return Sampler.of(new Sampling(model.temperature(), model.topK(), model.topP(), model.minP(), model.seed())
+                .withLogitBias(model.logitBias()));
+    }
+
+    /** The batch of the last stage, changed so that {@link Text#follow} finds its final states afterwards. */
+    public Batch observing(Batch batch) {
+        modelStates = atLeast(modelStates, batch.tokenCount());
+        return batch.withFinalStates(rows(modelStates, batch.tokenCount()));
+    }
+
+    /** The caller closes it. */
+    public Text open() {
+        return new Text(block.openSequence(), 0);
+    }
+
+    /** A logit behind the last guess. */
+    float lastLogit(int token) {
+        return logits[token];
+    }
+
+    private float[] atLeast(float[] known, int rows) {
+        return known.length >= rows * width ? known : new float[rows * width];
+    }
+
+    private MemorySegment rows(float[] values, int rows) {
+        return MemorySegment.ofArray(values).asSlice(0, (long) Float.BYTES * rows * width);
+    }
+
+    /** What the block knows of one sequence. */
+    public final class Text implements AutoCloseable {
+        private final SequenceMemory memory;
+
+        /** The model's rows from position {@link #read} on. */
+        private final List<float[]> unread = new ArrayList<>();
+
+        /** The position at which the block's memory begins; it is above 0 if earlier positions were computed elsewhere. */
+        private int base;
+
+        private int read;
+        private float[] stateBefore = new float[width];
+
+        private Text(SequenceMemory memory, int base) {
+            this.memory = memory;
+            this.base = base;
+            read = base + memory.length();
+        }
+
+        /** A text that begins with the first positions of this one. The caller closes it. */
+        public Text fork(int positions) {
+            if (positions < base || damaged) {
+                return open();
+            }
+            var child = new Text(memory.fork(Math.min(positions, read) - base), base);
+            if (positions >= read) {
+                child.stateBefore = stateBefore;
+                child.unread.addAll(unread);
+            }
+            return child;
+        }
+
+        /** Notes a slice of the batch that was observed last. @param firstRow the slice's first token in that batch */
+        public void follow(int firstPosition, int count, int firstRow) {
+            if (damaged) {
+                return;
+            }
+            goTo(firstPosition);
+            for (int row = firstRow; row < firstRow + count; row++) {
+                unread.add(Arrays.copyOfRange(modelStates, row * width, (row + 1) * width));
+            }
+            // The end of a short slice may be a draft that is taken back.
+            int sure = count > 1 + Slice.MAX_DRAFTED ? unread.size() : unread.size() - count;
+            if (sure >= MOST_UNREAD) {
+                int from = read;
+                consume(sure);
+                run(from, sure, Batch.Wanted.NONE);
+            }
+        }
+
+        /** Guesses what follows a token that was just chosen for a position. */
+        public int[] guess(int position, int token, int most, Sampler sampler) {
+            if (most == 0 || damaged) {
+                return new int[0];
+            }
+            goTo(position);
+            int from = read;
+            int last = unread.size();
+            consume(last);
+            put(last, stateBefore, 0, token);
+            var guesses = new int[Math.clamp(block.contextLength() - position, 0, most)];
+            for (int i = 0; i < guesses.length; i++) {
+                run(from, last + 1, Batch.Wanted.LAST);
+                if (damaged) {
+                    return new int[0];
+                }
+                guesses[i] = sampler.sample(logits, position + 1 + i, NO_HISTORY, SamplingState.START)
+                        .id();
+                put(0, ownStates, last * width, guesses[i]);
+                from += last + 1;
+                last = 0;
+            }
+            return guesses;
+        }
+
+        private void goTo(int position) {
+            boolean gap = position < base || position > read + unread.size();
+            if (gap || position < read) {
+                base = gap ? position : base;
+                read = position;
+                stateBefore = new float[width];
+            }
+            unread.subList(position - read, unread.size()).clear();
+        }
+
+        /** Moves unread rows to the input, and leaves room there for one more. */
+        private void consume(int count) {
+            input = atLeast(input, count + 1);
+            for (int row = 0; row < count; row++) {
+                put(row, stateBefore, 0, unread.get(row)[hidden]);
+                stateBefore = unread.get(row);
+            }
+            unread.subList(0, count).clear();
+            read += count;
+        }
+
+        private void put(int row, float[] states, int offset, float token) {
+            System.arraycopy(states, offset, input, row * width, hidden);
+            input[row * width + hidden] = token;
+        }
+
+        private void run(int from, int count, Batch.Wanted wanted) {
+            Batch batch = Batch.ofActivations(memory, from - base, count, rows(input, count), wanted);
+            if (wanted == Batch.Wanted.LAST) {
+                ownStates = atLeast(ownStates, count);
+                batch = batch.withFinalStates(rows(ownStates, count));
+            }
+            try {
+                block.run(batch, MemorySegment.ofArray(logits));
+            } catch (MalformedException noNumbers) {
+                damaged = true;
+                LOG.log(
+                        System.Logger.Level.WARNING,
+                        "the draft block is passed over, and the text stays the same: " + noNumbers.getMessage());
+            }
+        }
+
+        @Override
+        public void close() {
+            memory.close();
+        }
+    }
+}

@@ -1,0 +1,42 @@
+package shoal.verticles.inferencestage;
+
+import java.util.List;
+import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.model.StageMemory;
+import shoal.codec.pipeline.SnapshotPlan;
+
+/**
+ * The memory that a stage offers to its coordinator.
+ *
+ * @param pages of keys and values
+ * @param snapshotPages how many of them a live state or a snapshot takes
+ * @param contextLength the longest sequence, which always fits the pages
+ */
+record StageRoom(int pages, int snapshotPages, int contextLength) {
+    private static final int MAX_PAGES = 1 << 24;
+
+    /** The bytes of a stage with one sequence of so many positions. */
+    static long neededBytes(StageMemory stage, int positions) {
+        return stage.weightsBytes()
+                + stage.cacheBytesPerToken() * positions
+                + SnapshotPlan.LEAST_STATES * stage.snapshotBytes();
+    }
+
+    /** The longest sequence that all these stages can hold at once. */
+    static long longestContext(List<StageMemory> stages, long memoryBytes) {
+        long fixed = stages.stream().mapToLong(stage -> neededBytes(stage, 0)).sum();
+        long perToken =
+                stages.stream().mapToLong(StageMemory::cacheBytesPerToken).sum();
+        return perToken == 0 ? Long.MAX_VALUE : (memoryBytes - fixed) / perToken;
+    }
+
+    /** @param shareBytes what all its sequences may fill, if that is more than one whole context */
+    static StageRoom of(StageMemory stage, long shareBytes, int contextLength) {
+        // A stage without attention has no pages, but its snapshots are still counted in them.
+        long leastPageBytes = 1 + Math.max(shareBytes, stage.snapshotBytes()) / MAX_PAGES;
+        long pageBytes = Math.max(leastPageBytes, CacheShape.PAGE_POSITIONS * stage.cacheBytesPerToken());
+        int snapshotPages = (int) Math.ceilDiv(stage.snapshotBytes(), pageBytes);
+        int least = Math.ceilDiv(contextLength, CacheShape.PAGE_POSITIONS) + SnapshotPlan.LEAST_STATES * snapshotPages;
+        return new StageRoom((int) Math.max(least, shareBytes / pageBytes), snapshotPages, contextLength);
+    }
+}

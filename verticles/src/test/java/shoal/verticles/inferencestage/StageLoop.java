@@ -1,0 +1,264 @@
+package shoal.verticles.inferencestage;
+
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import shoal.bridge.generate.PromptLookup;
+import shoal.bridge.model.Stage;
+import shoal.bridge.model.sampling.TokenHistory;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.pipeline.CopiedPages;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.Scheduler.Effect;
+import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.StageTraits;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StreamKind;
+
+/** Coordinator and stages, with a clock that goes on by a step a frame. */
+final class StageLoop implements AutoCloseable {
+    static final int TOKENS = 30;
+
+    /** That a stage takes for a micro-batch. */
+    private static final int BUSY_MICROS = 500;
+
+    private final Tokenizer tokenizer;
+    int failures;
+    private final List<Stage> layers;
+    ActivationType type;
+    private final long stepNanos;
+    private final long copyBytes;
+    final Scheduler scheduler;
+    final PipelineStage[] stages;
+
+    /** Of the nodes that stand by, one for each stage. */
+    private final CopyShelf[] shelves;
+
+    private final ArrayDeque<Input> inputs = new ArrayDeque<>();
+    final Map<Long, List<Integer>> said = new HashMap<>();
+    final Map<Long, String> ended = new HashMap<>();
+    final Map<Long, Effect.PromptRead> read = new HashMap<>();
+    private Epoch epoch = Epoch.FIRST;
+    private long now;
+    float lastLogProbability;
+    int sliced;
+    int drafted;
+    int replayed;
+
+    StageLoop(Tokenizer tokenizer, List<Stage> layers, ActivationType type, long stepNanos, long copyBytes) {
+        this.tokenizer = tokenizer;
+        stages = new PipelineStage[layers.size()];
+        shelves = new CopyShelf[layers.size()];
+        this.layers = layers;
+        this.copyBytes = copyBytes;
+        this.type = type;
+        this.stepNanos = stepNanos;
+        scheduler = new Scheduler(
+                        7,
+                        new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
+                        (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most))
+                .reportingCacheHits();
+        for (int stage = 0; stage < layers.size(); stage++) {
+            shelves[stage] = new CopyShelf(copyBytes);
+            stages[stage] = fresh(stage);
+        }
+        join(Set.of(0, 1), Map.of());
+    }
+
+    /** A node that stood by; another one stands by for it. */
+    private PipelineStage fresh(int stage) {
+        CopyShelf shelf = shelves[stage];
+        shelves[stage] = new CopyShelf(copyBytes);
+        return new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
+    }
+
+    private void join(Set<Integer> fresh, Map<Integer, CopiedPages> copies) {
+        epoch = epoch.next();
+        for (PipelineStage stage : stages) {
+            stage.join(epoch);
+        }
+        List<StageTraits.Room> rooms = layers.stream()
+                .map(stage ->
+                        new StageTraits.Room(1000, Long.signum(stage.memory().snapshotBytes())))
+                .toList();
+        var traits =
+                new StageTraits(rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null);
+        inputs.add(new Input.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
+    }
+
+    void takeOver(int... lost) {
+        inputs.removeIf(input -> input instanceof Input.Done || input instanceof Input.Failed); // under way
+        inputs.add(new Input.Lost("a machine is gone"));
+        var copies = new HashMap<Integer, CopiedPages>();
+        for (int stage : lost) {
+            stages[stage].close();
+            Result.HeldCopies held = shelves[stage].held(7, layers.get(stage));
+            stages[stage] = fresh(stage);
+            copies.put(stage, new CopiedPages(held.positions(), 1));
+        }
+        join(copies.keySet(), copies);
+    }
+
+    void submit(long session, List<Integer> prompt, Sampling sampling) {
+        submit(session, prompt, sampling, false);
+    }
+
+    void submit(long session, List<Integer> prompt, Sampling sampling, boolean scored) {
+        said.put(session, new ArrayList<>());
+        inputs.add(new Input.Submit(new Scheduler.Request(
+                session,
+                prompt,
+                prompt.size(),
+                SamplingState.START,
+                TOKENS,
+                tokenizer.endOfGeneration(),
+                sampling,
+                10,
+                "user",
+                scored)));
+    }
+
+    /** @return false when nothing is left to do */
+    boolean step() {
+        Input input = inputs.poll();
+        if (input == null) {
+            return false;
+        }
+        now += stepNanos;
+        List.copyOf(scheduler.handle(input, now)).forEach(this::carryOut);
+        return true;
+    }
+
+    private void carryOut(Effect effect) {
+        switch (effect) {
+            case Effect.Send(Frame frame) -> take(0, frame);
+            case Effect.SendAgain(Frame.Replay replay) -> {
+                replayed++;
+                take(replay.head().stage(), replay);
+            }
+            case Effect.Release(Frame.Release release) -> {
+                for (PipelineStage stage : stages) {
+                    stage.release(release);
+                }
+            }
+            case Effect.PromptRead prompt -> read.put(prompt.session(), prompt);
+            case Effect.Emit emit -> {
+                said.get(emit.session()).add(emit.token());
+                lastLogProbability = emit.logProbability();
+            }
+            case Effect.Finish(long session, Frame.StopReason reason) -> ended.put(session, reason.name());
+            case Effect.Fail fail -> throw new AssertionError(fail.toString());
+            case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
+            case Effect.Proven _ -> {}
+        }
+    }
+
+    private void take(int stage, Frame frame) {
+        Frame result = switch (frame) {
+            case Frame.TokenBatch batch -> {
+                BatchHead head = batch.head();
+                sliced = Math.max(sliced, head.slices().size());
+                drafted += head.slices().stream()
+                        .mapToInt(slice -> slice.drafted().size())
+                        .sum();
+                yield stages[stage].run(task(stage), batch);
+            }
+            case Frame.Activation batch -> stages[stage].run(task(stage), batch);
+            case Frame.Replay(BatchHead head) -> stages[stage].replay(task(stage), head);
+            case Frame.OpenSequence open -> {
+                if (stage + 1 < layers.size()) {
+                    yield open.next();
+                }
+                stages[stage].open(open);
+                yield null;
+            }
+            case Frame.SequenceTokens tokens -> {
+                if (stage + 1 < layers.size()) {
+                    yield tokens.next();
+                }
+                stages[stage].learn(tokens);
+                yield null;
+            }
+            default -> throw new AssertionError(frame.toString());
+        };
+        switch (result) {
+            case null -> {}
+            case Frame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
+            case Frame.StageFailed failed -> {
+                failures++;
+                inputs.add(new Input.Failed(failed));
+            }
+            default -> take(stage + 1, result);
+        }
+        if (result instanceof Frame.Activation sent) {
+            stages[stage].rows().giveBack(sent.values());
+        }
+        copy(stage);
+    }
+
+    /** What is new goes to the node that stands by, as the wire has it. */
+    private void copy(int stage) {
+        for (Frame pages = stages[stage].nextCopy(task(stage), "order");
+                pages != null;
+                pages = stages[stage].nextCopy(task(stage), "order")) {
+            new FrameDecoder(StreamKind.STAGE).feed(ByteBuffer.wrap(FrameEncoder.toBytes(pages)), frame -> {
+                if (frame instanceof Frame.SnapshotPart part) {
+                    shelves[stage].put(layers.get(stage), part);
+                } else {
+                    shelves[stage].put(layers.get(stage), (Frame.KeyValues) frame);
+                }
+            });
+        }
+    }
+
+    /** By the loop's clock, not by this machine's: whether drafts are worth while depends on it. */
+    private static Frame.TokensSampled timed(Frame.TokensSampled frame) {
+        List<Integer> busy = Collections.nCopies(frame.busyMicros().size(), BUSY_MICROS);
+        return new Frame.TokensSampled(
+                frame.pipeline(), frame.epoch(), frame.microBatch(), busy, frame.tokens(), frame.guesses());
+    }
+
+    private Command.ExecuteTask task(int stage) {
+        var contact = new Contact(new NodeId(Hash256.ZERO), List.of(new Endpoint("127.0.0.1", 9)));
+        return new Command.ExecuteTask(
+                7,
+                epoch,
+                stage,
+                stage,
+                layers.get(stage).range(),
+                Hash256.ZERO,
+                stage + 1 < layers.size() ? contact : null,
+                contact,
+                type,
+                512,
+                false,
+                new Command.Term(Hash256.ZERO, 1));
+    }
+
+    @Override
+    public void close() {
+        for (int stage = 0; stage < layers.size(); stage++) {
+            stages[stage].close();
+            shelves[stage].close();
+        }
+    }
+}
