@@ -99,7 +99,10 @@ class SnapshotStagesTest {
 
         assertEquals(272, loop.read.get(2L).cached());
         assertEquals(0, loop.failures);
-        assertTrue(loop.scheduler.takenUpPositions() >= 256 * losses.length, "copies were taken up");
+        // A stage that remembers nothing has no copies. Stages that took over may have none before the next checkpoint.
+        boolean allRemember = layers.stream()
+                .noneMatch(stage -> stage.layout().keptBy(stage.range()).isEmpty());
+        assertEquals(allRemember, loop.scheduler.takenUpPositions() >= 2 * 256, "copies were taken up");
         assertTrue(loop.scheduler.acceptedTokens() > 0, "guesses were right");
         assertTrue(loop.scheduler.acceptedTokens() < loop.scheduler.draftedTokens(), "guesses were wrong");
     }
