@@ -50,6 +50,7 @@
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <twelvemonkeys.version>3.15.0</twelvemonkeys.version>
     <vertx.version>5.2.3</vertx.version>
 
     <!-- Tools of the build. -->
@@ -207,6 +208,11 @@
         <groupId>org.webjars.npm</groupId>
         <artifactId>marked</artifactId>
         <version>${marked.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.twelvemonkeys.imageio</groupId>
+        <artifactId>imageio-webp</artifactId>
+        <version>${twelvemonkeys.version}</version>
       </dependency>
       <dependency>
         <groupId>org.jline</groupId>

@@ -49,6 +49,7 @@ class HouseTest {
             "verticles.fileserver",
             "verticles.push",
             "verticles.coordinator",
+            "verticles.projector",
             "verticles.api");
 
     static {
@@ -187,6 +188,14 @@ class HouseTest {
         may("verticles.command", "codec.command", "codec.metainfo");
         may("verticles.guard", "codec.command");
         may("verticles.shardloader", "verticles.hub");
+        may("bridge.vision", "bridge.kernel", "bridge.kernel.host", "bridge.model", "bridge.model.text");
+        may("bridge.vision", "codec.base", "codec.gguf");
+        may("bridge.generate", "bridge.vision");
+        may("verticles.hub", "bridge.vision");
+        may("verticles.picture", "bridge.vision", "verticles.web", "codec.base");
+        may("verticles.projector", "bridge.model", "bridge.vision");
+        may("verticles.coordinator", "bridge.kernel", "bridge.vision", "verticles.picture");
+        may("verticles.cli", "bridge.vision", "verticles.picture");
         may("verticles.fileserver", "codec.metainfo");
         may("verticles.push", "codec.metainfo", "codec.swarm");
         may(
@@ -369,6 +378,10 @@ class HouseTest {
                 alone("Vert.x Web", under("io.vertx.ext.web"), "verticles.api"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
+                alone(
+                        "image decoding",
+                        under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
+                        "verticles.picture"),
                 alone("JLine", under("org.jline"), "verticles.cli"),
                 alone("Logback", under("ch.qos.logback"), "verticles.cli"),
                 alone("the schema validator", under("com.networknt"), "verticles.config"),

@@ -26,6 +26,7 @@ public final class TrespasserManager {
     System.Logger anotherLogger;
     ExecutorService threads;
     Path file;
+    javax.imageio.ImageReader pictures;
     Socket socket;
 
     List<Long> clocks() {

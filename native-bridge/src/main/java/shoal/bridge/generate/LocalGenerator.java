@@ -27,6 +27,8 @@ import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
+import shoal.bridge.vision.PictureFeed;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.pipeline.DraftDepth;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.Sampling;
@@ -254,6 +256,9 @@ public final class LocalGenerator implements AutoCloseable {
         Generating(GenerationRequest request, Context context, Listener listener) {
             this.request = request;
             this.context = context;
+            if (request.contextShift() && context.pictures != null) {
+                throw new IllegalArgumentException("a context with pictures cannot be shifted");
+            }
             this.listener = listener;
             this.sampler = Sampler.of(request.sampling(), tokenizer);
             this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(request.sampling());
@@ -394,6 +399,7 @@ public final class LocalGenerator implements AutoCloseable {
 
         private final SnapshotPlan plan = new SnapshotPlan();
         private DraftBlock.@Nullable Text blockText;
+        private @Nullable PictureFeed pictures;
         private long computed;
 
         /** Whether further prompts may follow. Otherwise only drafts need snapshots. */
@@ -409,6 +415,17 @@ public final class LocalGenerator implements AutoCloseable {
         /** Positions that have passed the stages, those that were read again included. */
         long computedPositions() {
             return computed;
+        }
+
+        /** Names the pictures of the next prompt, or none. Their tokens are all alike, so what follows a changed one is forgotten. */
+        public void show(@Nullable PictureFeed next) {
+            List<PictureSpan> before = spans();
+            pictures = next;
+            heldCount = Math.min(heldCount, PictureSpan.commonPrefix(before, spans()));
+        }
+
+        private List<PictureSpan> spans() {
+            return pictures == null ? List.of() : pictures.spans();
         }
 
         private void useDraftBlock(boolean use) {
@@ -451,7 +468,7 @@ public final class LocalGenerator implements AutoCloseable {
                 if (!goesOn.getAsBoolean()) {
                     return null;
                 }
-                int to = Math.min(from + chunk, firstRow);
+                int to = PictureSpan.batchEnd(spans(), from, Math.min(from + chunk, firstRow));
                 runChunk(tokens, sure, from, to, Batch.Wanted.NONE, 0);
                 from = to;
             }
@@ -492,6 +509,9 @@ public final class LocalGenerator implements AutoCloseable {
                 var slice = new Batch.Slice(sequences.get(i), from, to - from, wanted, picks);
                 Snapshots.dropOthers(slice, snapshots);
                 var batch = new Batch(List.of(Snapshots.taking(slice, snapshots)), input);
+                if (i == 0 && pictures != null) {
+                    batch = batch.withPictures(pictures.rows(from, to));
+                }
                 if (draftBlock != null && blockText != null && stages.get(i).isLast()) {
                     batch = draftBlock.observing(batch);
                 }

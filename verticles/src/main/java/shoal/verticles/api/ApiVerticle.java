@@ -99,7 +99,7 @@ public final class ApiVerticle extends VerticleBase {
         router.route().handler(access::checkKey);
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
-        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_BYTES));
+        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_PICTURES));
         new OpenAiRoutes(models, generator).mount(router);
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);

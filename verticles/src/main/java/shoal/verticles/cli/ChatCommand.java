@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -24,8 +25,12 @@ import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyDecoder;
-import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.bridge.model.text.reply.ToolSignatures;
+import shoal.bridge.vision.PictureInput;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.launcher.Signals;
@@ -39,6 +44,7 @@ import tools.jackson.databind.json.JsonMapper;
 final class ChatCommand implements Callable<Integer> {
     private static final String HELP = """
             /help            this
+            /image FILE      show a picture with the next message
             /reset           forget the conversation
             /undo            forget the last question and its answer
             /again           answer the last question once more, with another seed
@@ -50,7 +56,7 @@ final class ChatCommand implements Callable<Integer> {
             what was typed, the tabulator completes commands. Ctrl-C stops a reply.""";
 
     private static final List<String> COMMANDS =
-            List.of("/help", "/reset", "/undo", "/again", "/history", "/system", "/quit");
+            List.of("/help", "/image", "/reset", "/undo", "/again", "/history", "/system", "/quit");
 
     @Option(names = "--model", required = true, paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
@@ -87,6 +93,16 @@ final class ChatCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ComputeOptions computeOptions;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private ProjectorOptions projectorOptions;
+
+    @Option(
+            names = "--picture-tokens",
+            paramLabel = "N",
+            description = "Most tokens of one picture; fewer are faster (default: the projector's limit).")
+    private int pictureTokens;
+
     @Option(names = "--json", description = "Print one JSON object for each reply, and nothing else.")
     private boolean json;
 
@@ -98,6 +114,7 @@ final class ChatCommand implements Callable<Integer> {
         if (tokens < 1) {
             throw new IllegalArgumentException("--tokens is " + tokens + ", allowed are 1 or more");
         }
+        Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
         Sampling asked = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
         Path model = Models.resolve(modelName);
@@ -112,6 +129,14 @@ final class ChatCommand implements Callable<Integer> {
             } catch (RuntimeException failure) {
                 throw LocalModel.inFile(template == null ? model : template, failure);
             }
+            var pictures = new ChatPictures(
+                    () -> projectorOptions.find(modelName, model),
+                    PictureInput.of(local.header()),
+                    computeOptions.threads(),
+                    pictureTokens);
+            if (projectorOptions.isNamed()) {
+                pictures.projector();
+            }
             boolean handled = Signals.on("INT", () -> interrupted.set(true));
             if (!json) {
                 System.err.println("/help tells what there is; "
@@ -120,7 +145,8 @@ final class ChatCommand implements Callable<Integer> {
             }
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
             Sampling sampling = samplingOptions.withRecommended(asked, local.header());
-            var conversation = new Conversation(local.generator(), context, contextLength, format, sampling, drafter);
+            var conversation =
+                    new Conversation(local.generator(), context, contextLength, format, sampling, drafter, pictures);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
                 converse(conversation, in);
             }
@@ -143,7 +169,7 @@ final class ChatCommand implements Callable<Integer> {
                 continue;
             }
             if (!word.startsWith("/")) {
-                conversation.ask(message);
+                conversation.ask(conversation.pictures.attachTo(message));
                 continue;
             }
             switch (word) {
@@ -151,6 +177,9 @@ final class ChatCommand implements Callable<Integer> {
                     return;
                 }
                 case "/help" -> System.err.println(HELP);
+                case "/image" ->
+                    conversation.addPicture(
+                            message.strip().substring(word.length()).replaceAll("(?U)^\\s+|\\s+$", ""));
                 case "/reset" -> conversation.reset();
                 case "/undo" -> conversation.undo();
                 case "/again" -> conversation.again();
@@ -205,6 +234,7 @@ final class ChatCommand implements Callable<Integer> {
         private final Sampling sampling;
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
+        private final ChatPictures pictures;
         private long seed;
 
         Conversation(
@@ -213,7 +243,9 @@ final class ChatCommand implements Callable<Integer> {
                 int contextLength,
                 ChatFormat format,
                 Sampling sampling,
-                @Nullable Drafter drafter) {
+                @Nullable Drafter drafter,
+                ChatPictures pictures) {
+            this.pictures = pictures;
             this.generator = generator;
             this.context = context;
             this.contextLength = contextLength;
@@ -223,7 +255,17 @@ final class ChatCommand implements Callable<Integer> {
             this.seed = sampling.seed();
         }
 
+        void addPicture(String file) {
+            interrupted.set(false);
+            try {
+                pictures.add(file, contextLength, interrupted::get);
+            } catch (IOException | MalformedException | CancellationException failure) {
+                System.err.println("shoal: " + Main.oneLine(failure));
+            }
+        }
+
         void reset() {
+            pictures.clear();
             messages.clear();
             if (system != null) {
                 messages.add(ChatPrompt.message("system", system));
@@ -231,6 +273,9 @@ final class ChatCommand implements Callable<Integer> {
         }
 
         void undo() {
+            if (pictures.dropPending()) {
+                return;
+            }
             if (!messages.isEmpty() && role(messages.getLast()).equals("assistant")) {
                 messages.removeLast();
             }
@@ -256,7 +301,8 @@ final class ChatCommand implements Callable<Integer> {
         }
 
         void show() {
-            messages.forEach(message -> System.err.println(role(message) + ": " + message.get("content")));
+            messages.forEach(message ->
+                    System.err.println(role(message) + ": " + pictures.shown(String.valueOf(message.get("content")))));
         }
 
         private static String role(Map<String, Object> message) {
@@ -266,13 +312,15 @@ final class ChatCommand implements Callable<Integer> {
         void ask(String question) {
             messages.add(ChatPrompt.message("user", question));
             try {
-                List<Integer> ids = format.prompt(messages, null, ToolChoice.AUTO, Map.of());
+                PicturePrompt prompt = pictures.prompt(format, messages, generator.tokenizer());
+                List<Integer> ids = prompt.tokens();
                 int room = contextLength - ids.size();
                 if (room < 1) {
                     throw new IllegalArgumentException("the conversation has " + ids.size()
                             + " tokens, but the context length is " + contextLength
                             + "; /reset forgets it, /undo the last question");
                 }
+                context.show(pictures.feed(prompt));
                 answer(ids, room);
             } catch (TemplateException | IllegalArgumentException | IllegalStateException failure) {
                 messages.removeLast(); // the question: it can be asked otherwise

@@ -86,6 +86,11 @@ final class ComputeOptions {
         return opened;
     }
 
+    /** 0 for one a core. */
+    int threads() {
+        return threads;
+    }
+
     private int maxContext() {
         return context == null ? ModelConfig.MAX_CONTEXT : context;
     }

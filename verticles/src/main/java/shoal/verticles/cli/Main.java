@@ -108,7 +108,7 @@ public final class Main {
         return !(failure instanceof ProfileException || failure instanceof MalformedException);
     }
 
-    private static String oneLine(Throwable failure) {
+    static String oneLine(Throwable failure) {
         Throwable told = failure;
         while ((told instanceof java.util.concurrent.CompletionException
                         || told instanceof java.util.concurrent.ExecutionException

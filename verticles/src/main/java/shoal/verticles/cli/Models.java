@@ -60,6 +60,15 @@ public final class Models {
         return stored != null || new ModelLibraries(System.getenv()).find(name) == null ? stored : resolve(name);
     }
 
+    /** As {@link ModelResolver#projectors}. */
+    static List<Path> projectors(String name, Path model) throws IOException {
+        try (var display = new Display()) {
+            return MagnetLink.isMeant(name)
+                    ? ModelResolver.projectorsBeside(model)
+                    : new ModelResolver(System.getenv(), display).projectors(name, model);
+        }
+    }
+
     /** As {@link ModelResolver#checkpoint}. */
     static ModelResolver.Checkpoint checkpoint(String name, @Nullable FileType type, Path output) throws IOException {
         try (var display = new Display()) {

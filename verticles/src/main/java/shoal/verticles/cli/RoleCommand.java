@@ -239,6 +239,12 @@ abstract class RoleCommand implements Callable<Integer> {
                         "coordinator.standby: while another coordinator works for the model, stand by; take over when it is lost.")
         private boolean standby;
 
+        @Option(
+                names = "--mmproj",
+                paramLabel = "NAME",
+                description = "coordinator.mmproj: which projector of the bootstrap's, or none.")
+        private @Nullable String mmproj;
+
         Coordinator() {
             super(Role.COORDINATOR);
         }
@@ -246,6 +252,7 @@ abstract class RoleCommand implements Callable<Integer> {
         @Override
         void apply(ProfileReader reader) {
             option(reader, "--model", "coordinator.model", model);
+            option(reader, "--mmproj", "coordinator.mmproj", mmproj);
             if (standby) {
                 reader.option("--standby", "coordinator.standby", true);
             }

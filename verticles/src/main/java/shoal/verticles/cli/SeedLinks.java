@@ -7,12 +7,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizers;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.store.GgufListing;
@@ -21,13 +24,17 @@ import shoal.verticles.store.GgufListing;
  * A seed directory that holds links to some models and nothing else, so that their neighbours on disk are neither hashed nor offered.
  *
  * @param names of the models' files in it
+ * @param projectors the name of a model's projector in it, by the model's name
  * @param lock keeps a second process from replacing the links
  */
-record SeedLinks(Path folder, List<String> names, FileChannel lock) implements AutoCloseable {
+record SeedLinks(Path folder, List<String> names, Map<String, String> projectors, FileChannel lock)
+        implements AutoCloseable {
     /** Refuses a file that is no model that Shoal can run. */
-    static SeedLinks create(Path store, List<Path> models) throws IOException {
+    static SeedLinks create(Path store, List<Path> models, Map<Path, Path> projectorFiles) throws IOException {
         var links = new LinkedHashMap<String, Path>();
         var names = new ArrayList<String>();
+        var projectors = new HashMap<String, String>();
+        var distinct = new HashSet<Path>();
         for (Path model : models) {
             try (ModelFile file = ModelFile.open(model)) {
                 Architectures.config(file.header());
@@ -38,7 +45,15 @@ record SeedLinks(Path folder, List<String> names, FileChannel lock) implements A
             if (links.put(seeded, model) != null) {
                 throw new ProfileException("two models are called " + seeded + ". Name one only, or rename a file.");
             }
+            if (!distinct.add(model.toRealPath())) {
+                throw new ProfileException(name + " is the same file as another of the models. Name it once.");
+            }
             names.add(seeded);
+            Path projector = projectorFiles.get(model);
+            if (projector != null) {
+                projectors.put(seeded, ProjectorNames.forModel(seeded));
+                links.put(ProjectorNames.forModel(seeded), projector);
+            }
             if (SplitSet.joinedName(name) != null) {
                 SplitSet.fileNames(name).forEach(part -> links.put(part, model.resolveSibling(part)));
             }
@@ -52,7 +67,7 @@ record SeedLinks(Path folder, List<String> names, FileChannel lock) implements A
                         + ". Name all models in one command, or pass --store DIR and --port N.");
             }
             replace(folder, links);
-            return new SeedLinks(folder, names, lock);
+            return new SeedLinks(folder, names, projectors, lock);
         } catch (IOException | RuntimeException failure) {
             lock.close();
             throw failure;

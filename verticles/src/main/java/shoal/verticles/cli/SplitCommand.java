@@ -1,13 +1,17 @@
 package shoal.verticles.cli;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.verticles.store.ModelSplitter;
 
@@ -44,9 +48,15 @@ final class SplitCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private String prefix;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private ProjectorOptions projectorOptions;
+
     @Override
     public Integer call() throws IOException {
-        ModelManifest manifest = new ModelSplitter().split(Models.resolve(modelName), shards, directory, prefix);
+        Path model = Models.resolve(modelName);
+        Path projector = projectorOptions.find(modelName, model);
+        ModelManifest manifest = new ModelSplitter().split(model, shards, directory, prefix);
         for (ModelManifest.Shard shard : manifest.shards()) {
             System.out.printf(
                     Locale.ROOT,
@@ -57,6 +67,20 @@ final class SplitCommand implements Callable<Integer> {
                     shard.infoHash());
         }
         System.out.println(directory.resolve(prefix + "vocabulary.gguf"));
+        if (projector != null) {
+            System.out.println(copy(projector, ProjectorNames.forModel(manifest.modelName())));
+        }
         return CommandLine.ExitCode.OK;
+    }
+
+    /** The folder is to be complete by itself. A rendezvous that watches it passes the hidden name over. */
+    private Path copy(Path projector, String name) throws IOException {
+        Path partial = directory.resolve("." + name);
+        try {
+            Files.copy(projector, partial, StandardCopyOption.REPLACE_EXISTING);
+            return Files.move(partial, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(partial);
+        }
     }
 }

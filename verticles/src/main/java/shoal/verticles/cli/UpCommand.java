@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -14,8 +15,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -48,12 +51,25 @@ final class UpCommand implements Callable<Integer> {
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
     private List<String> assignments = List.of();
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private ProjectorOptions projectorOptions;
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         checkApi();
+        if (projectorOptions.isNamed() && names.size() > 1) {
+            throw new ProfileException(
+                    "--mmproj goes with one model. With several, put each projector beside its model.");
+        }
         var files = new ArrayList<Path>();
+        var projectors = new HashMap<Path, Path>();
         for (String name : names) {
             files.add(Models.resolve(name));
+            Path projector = projectorOptions.find(name, files.getLast());
+            if (projector != null) {
+                projectors.put(files.getLast(), projector);
+            }
         }
         if (System.getProperty(Main.LEVEL_SET) == null) {
             Main.logLevel("warn");
@@ -64,7 +80,7 @@ final class UpCommand implements Callable<Integer> {
                 Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
             });
         }
-        try (SeedLinks seeds = SeedLinks.create(store, files);
+        try (SeedLinks seeds = SeedLinks.create(store, files, projectors);
                 var swarm = new LocalSwarm(store, "shoal " + ShoalCommand.Version.number())) {
             try {
                 serve(swarm, seeds);
@@ -129,6 +145,8 @@ final class UpCommand implements Callable<Integer> {
         for (String model : seeds.names()) {
             coordinators.add(swarm.start(Role.COORDINATOR, "coordinator" + coordinators.size(), reader -> {
                 reader.option("MODEL", "coordinator.model", model);
+                reader.option(
+                        "--mmproj", "coordinator.mmproj", seeds.projectors().getOrDefault(model, ProjectorNames.NONE));
                 apply(reader);
                 if (!coordinators.isEmpty()) {
                     reader.set("api.host=127.0.0.1").set("api.port=0"); // The first one forwards to it.

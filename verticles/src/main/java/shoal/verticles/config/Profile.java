@@ -172,7 +172,9 @@ public record Profile(
             int placedFor,
             boolean spares,
             boolean standby,
-            int warmUpSeconds) {
+            int warmUpSeconds,
+            @Nullable String mmproj,
+            int pictureTokens) {
         public ActivationType activationType() {
             return switch (activations) {
                 case "f32" -> ActivationType.F32;
@@ -188,25 +190,33 @@ public record Profile(
             String host,
             int port,
             @Nullable String keyFile,
-            List<String> origins) {
+            List<String> origins,
+            List<String> pictureOrigins) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
         }
 
         /** @throws ProfileException for an entry that is no origin */
         public Set<String> allowedOrigins() {
-            return origins.stream().map(Api::origin).collect(Collectors.toSet());
+            return origins.stream().map(entry -> origin("api.origins", entry)).collect(Collectors.toSet());
+        }
+
+        /** @throws ProfileException for an entry that is no origin */
+        public Set<String> allowedPictureOrigins() {
+            return pictureOrigins.stream()
+                    .map(entry -> origin("api.pictureOrigins", entry))
+                    .collect(Collectors.toSet());
         }
 
         /** Reduces an address, as people copy it from a browser, to what the browser sends as Origin. */
-        private static String origin(String address) {
+        private static String origin(String key, String address) {
             String origin = address.strip()
                     .toLowerCase(Locale.ROOT)
                     .replaceFirst("(://[^/?#]*).*", "$1")
                     .replaceFirst("^(http://.*):80$|^(https://.*):443$", "$1$2");
             if (!origin.matches("\\*|[a-z][a-z0-9+.-]*://[^*\\s]+")) {
-                throw new ProfileException("api.origins has '" + address
-                        + "', which is no origin. Write it like http://localhost:5173, or * for every page.");
+                throw new ProfileException(key + " has '" + address
+                        + "', which is no origin. Write it like http://localhost:5173, or * for all.");
             }
             return origin;
         }

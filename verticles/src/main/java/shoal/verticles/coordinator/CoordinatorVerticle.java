@@ -38,6 +38,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private SwarmStatus status;
     private Requests requests;
     private JournalDesk desk;
+    private ProjectorFinder projectors;
     /** Null until the model is known. */
     private @Nullable Follower follower;
 
@@ -58,7 +59,9 @@ public final class CoordinatorVerticle extends VerticleBase {
         status = new SwarmStatus(
                 bus, commands, profile, endpoint.nodeId(), upkeep.members(), upkeep.watch(), upkeep::pipeline);
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
-        requests = new Requests(vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk);
+        projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
+        var pictures = new Pictures(vertx, endpoint, profile, projectors, upkeep::pipeline);
+        requests = new Requests(vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk, pictures);
         requests.start();
         new EmbeddingRequests(vertx, upkeep.generations(), this::serving).start(bus);
         bus.answerLocally(
@@ -110,6 +113,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     /** Whether others work for the same model can be told once it is known. */
     private void know() {
         upkeep.findModel()
+                .compose(model -> projectors.look(model).map(model))
                 .onSuccess(model -> {
                     var begun = new Follower(
                             vertx,
@@ -250,7 +254,9 @@ public final class CoordinatorVerticle extends VerticleBase {
         boolean ready = upkeep.pipeline() != null && !inherits;
         return new Local.SwarmState(
                 known == null ? null : known.name(),
-                known == null ? null : known.facts(upkeep.generations().contextLength(known)),
+                known == null
+                        ? null
+                        : known.facts(upkeep.generations().contextLength(known), projectors.found() != null),
                 ready,
                 upkeep.accepting() != null && !inherits,
                 ready ? "" : notReady(),

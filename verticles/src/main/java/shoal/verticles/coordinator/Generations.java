@@ -14,6 +14,7 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.vision.PictureFeed;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -75,6 +76,11 @@ final class Generations implements Served.Wires {
         /** Whether it wants the log probabilities of the prompt's tokens. */
         default boolean wantsScores() {
             return false;
+        }
+
+        /** The vectors of its prompt's pictures; null if it has none. */
+        default @Nullable PictureFeed pictures() {
+            return null;
         }
 
         /** Whether guessed tokens may pass the stages beside its own. */
@@ -202,6 +208,7 @@ final class Generations implements Served.Wires {
             String user,
             Listener listener) {
         long id = nextNumber();
+        PictureFeed pictures = listener.pictures();
         var request = new Scheduler.Request(
                 id,
                 tokens,
@@ -213,7 +220,8 @@ final class Generations implements Served.Wires {
                 recoveries,
                 user,
                 listener.wantsScores(),
-                listener.allowsDrafts());
+                listener.allowsDrafts(),
+                pictures == null ? List.of() : pictures.spans());
         Served served = models.get(model.name());
         if (served != null && through.epoch().compareTo(served.pipeline().epoch()) <= 0) {
             served.submit(request, listener);
@@ -233,6 +241,11 @@ final class Generations implements Served.Wires {
         Served trial = served(model, through);
         trials.add(trial);
         trial.submit(request, new Listener() {
+            @Override
+            public @Nullable PictureFeed pictures() {
+                return listener.pictures();
+            }
+
             @Override
             public void promptRead(int cached, List<Frame.SampledToken> scores) {
                 listener.promptRead(cached, scores);

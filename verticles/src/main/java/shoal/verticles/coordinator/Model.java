@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.ModelConfig;
@@ -13,11 +14,13 @@ import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.text.ChatTemplate;
+import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.model.text.grammar.Grammar;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.vision.PictureInput;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -51,6 +54,7 @@ record Model(
         @Nullable ChatFormat chat,
         @Nullable Embedder embedder,
         SamplingValues recommended,
+        PictureInput pictures,
         String kind,
         long metadataBytes,
         @Nullable Whole whole) {
@@ -77,6 +81,7 @@ record Model(
                     chat(vocabulary.header(), tokenizer),
                     Embedder.of(vocabulary.header(), tokenizer),
                     RecommendedSampling.of(vocabulary.header()),
+                    PictureInput.of(vocabulary.header()),
                     LayerWeights.kind(vocabulary.header()),
                     vocabulary.sizeBytes(),
                     null);
@@ -109,6 +114,7 @@ record Model(
                     chat(header, tokenizer),
                     Embedder.of(header, tokenizer),
                     RecommendedSampling.of(header),
+                    PictureInput.of(header),
                     LayerWeights.kind(header),
                     0,
                     origin);
@@ -141,6 +147,7 @@ record Model(
                 chat,
                 embedder,
                 recommended,
+                pictures,
                 kind,
                 metadataBytes,
                 file);
@@ -198,7 +205,7 @@ record Model(
     }
 
     /** @param ownContext as for {@link #contextLength} */
-    Local.ModelFacts facts(int ownContext) {
+    Local.ModelFacts facts(int ownContext, boolean sees) {
         return new Local.ModelFacts(
                 manifest.modelRoot().toHex(),
                 manifest.modelSize(),
@@ -208,7 +215,10 @@ record Model(
                 config.hidden(),
                 contextLength(ownContext),
                 chat == null ? "" : chat.template().source(),
-                capabilities());
+                sees
+                        ? Stream.concat(capabilities().stream(), Stream.of("vision"))
+                                .toList()
+                        : capabilities());
     }
 
     private List<String> capabilities() {
@@ -232,7 +242,7 @@ record Model(
                 Arrays.stream(tokenizer.encode(text, addSpecial, parseSpecial))
                         .boxed()
                         .toList();
-            case Local.Prompt.Chat conversation -> encode(conversation);
+            case Local.Prompt.Chat conversation -> encode(conversation, null);
             case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
         };
     }
@@ -247,13 +257,14 @@ record Model(
         return ids;
     }
 
-    private List<Integer> encode(Local.Prompt.Chat prompt) {
+    /** @param marks those that stand for pictures in the messages */
+    List<Integer> encode(Local.Prompt.Chat prompt, @Nullable PictureMarks marks) {
         if (chat == null) {
             throw new CommandException("the model " + name()
                     + " has no chat template that can be read; ask for a completion of a text instead");
         }
         try {
-            return chat.prompt(prompt.messages(), prompt.tools(), prompt.toolChoice(), prompt.variables());
+            return chat.prompt(prompt.messages(), prompt.tools(), prompt.toolChoice(), prompt.variables(), marks);
         } catch (TemplateException | MalformedException failure) {
             throw new CommandException("the model's chat template: " + failure.getMessage());
         }

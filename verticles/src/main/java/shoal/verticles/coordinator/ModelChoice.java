@@ -8,6 +8,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.Frame;
@@ -92,9 +93,10 @@ final class ModelChoice {
         return name.toLowerCase(Locale.ROOT).endsWith("vocabulary.gguf");
     }
 
-    private static boolean mayBeWholeModel(String name) {
+    static boolean mayBeWholeModel(String name) {
         return GgufListing.isGgufName(name)
                 && !isVocabulary(name)
+                && !ProjectorNames.isProjector(name)
                 && !name.matches("(?i).*shard-\\d+\\.gguf")
                 && SplitSet.joinedName(name) == null;
     }

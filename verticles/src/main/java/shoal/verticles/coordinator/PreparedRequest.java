@@ -28,8 +28,13 @@ record PreparedRequest(
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
     /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(Model model, Local.Prompt asked, Sampling sampling, List<String> stop) {
-        List<Integer> prompt = model.runnable(asked, sampling);
+    static PreparedRequest of(
+            Model model, Local.Prompt asked, @Nullable PictureChat pictures, Sampling sampling, List<String> stop) {
+        List<Integer> prompt = model.runnable(
+                pictures == null
+                        ? asked
+                        : new Local.Prompt.Tokens(pictures.prompt().tokens()),
+                sampling);
         ChatFormat format = model.chat();
         if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
             return new PreparedRequest(

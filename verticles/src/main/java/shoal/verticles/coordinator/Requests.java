@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.reply.ReplyDecoder;
 import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.bridge.vision.PictureFeed;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
@@ -49,6 +50,8 @@ final class Requests {
     private final Supplier<Serving> serving;
     private final Journal journal;
     private final JournalDesk desk;
+    private final Pictures pictures;
+    private final Map<String, Told> awaitingPictures = new HashMap<>();
     private final Map<String, Long> byId = new HashMap<>();
     private final Map<String, Told> journalled = new HashMap<>();
     private String waitingReason = "";
@@ -64,7 +67,9 @@ final class Requests {
             Generations generations,
             Supplier<Serving> serving,
             Journal journal,
-            JournalDesk desk) {
+            JournalDesk desk,
+            Pictures pictures) {
+        this.pictures = pictures;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -81,10 +86,18 @@ final class Requests {
         bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, this::startGeneration);
         bus.answerLocally(Addresses.TOKENIZE, Local.Tokenize.class, wish -> {
             Model model = serving.get().model();
+            if (PictureChat.hasPictures(wish.prompt())) {
+                return pictures.read(model, wish.prompt())
+                        .map(chat -> model.tokenized(chat.prompt().tokens()));
+            }
             return vertx.executeBlocking(
                     () -> model.tokenized(model.encode(wish.prompt(), wish.addSpecial(), wish.parseSpecial())));
         });
         bus.listen(Addresses.CANCEL_GENERATION, Local.CancelGeneration.class, cancelled -> {
+            Told waiting = awaitingPictures.get(cancelled.id());
+            if (waiting != null) {
+                waiting.failed(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
+            }
             Long session = byId.get(cancelled.id());
             if (session != null) {
                 generations.cancel(session);
@@ -193,12 +206,19 @@ final class Requests {
 
     /** Completes with one of the answers that {@link Addresses#START_GENERATION} lists. */
     private Future<Local> startGeneration(Local.StartGeneration request) {
-        long begun = System.nanoTime();
+        var clock = new AnswerClock(System.nanoTime());
         Serving now = serving.get();
+        return PictureChat.hasPictures(request.prompt())
+                ? pictures.read(now.model(), request.prompt()).compose(chat -> start(request, chat, now, clock))
+                : start(request, null, now, clock);
+    }
+
+    private Future<Local> start(
+            Local.StartGeneration request, @Nullable PictureChat chat, Serving now, AnswerClock clock) {
         Model model = now.model();
         int context = context(model);
         Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
-        return vertx.executeBlocking(() -> PreparedRequest.of(model, request.prompt(), sampling, request.stop()))
+        return vertx.executeBlocking(() -> PreparedRequest.of(model, request.prompt(), chat, sampling, request.stop()))
                 .compose(prepared -> {
                     List<Integer> prompt = prepared.prompt();
                     if (prompt.size() >= context) {
@@ -207,32 +227,66 @@ final class Requests {
                     int tokens = Math.min(
                             context - prompt.size(),
                             request.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : request.maxTokens());
-                    var told = new Told(
-                            request, prepared.decoder(), now, new AnswerClock(begun), begin(request, prepared, tokens));
-                    byId.put(
-                            request.id(),
-                            generations.run(
-                                    model,
-                                    now.pipeline(),
-                                    prompt,
-                                    tokens,
-                                    prepared.sampling(),
-                                    MAX_RECOVERIES,
-                                    request.user(),
-                                    told));
-                    // The scheduler takes the request by a task of this event loop, so it has decided when the next one
-                    // runs.
-                    Promise<Local> decided = Promise.promise();
-                    vertx.runOnContext(_ -> {
-                        if (told.failure == null) {
-                            decided.complete(new Local.GenerationAccepted(model.name(), model.tokenized(prompt)));
-                        } else {
-                            byId.remove(request.id());
-                            decided.complete(told.failure);
-                        }
-                    });
-                    return decided.future();
+                    var accepted = new Local.GenerationAccepted(model.name(), model.tokenized(prompt));
+                    if (chat != null && !chat.prompt().spans().isEmpty()) {
+                        // The journal has no pictures, so a successor could not go on with this answer.
+                        var told = new Told(request, prepared.decoder(), now, clock, false);
+                        return afterPictures(
+                                chat, told, accepted, () -> schedule(serving.get(), prepared, tokens, told));
+                    }
+                    var told = new Told(request, prepared.decoder(), now, clock, begin(request, prepared, tokens));
+                    schedule(now, prepared, tokens, told);
+                    return decided(told, accepted);
                 });
+    }
+
+    private void schedule(Serving now, PreparedRequest prepared, int tokens, Told told) {
+        told.pipeline = now.pipeline();
+        byId.put(
+                told.request.id(),
+                generations.run(
+                        now.model(),
+                        now.pipeline(),
+                        prepared.prompt(),
+                        tokens,
+                        prepared.sampling(),
+                        MAX_RECOVERIES,
+                        told.request.user(),
+                        told));
+    }
+
+    /** The scheduler takes the request by a task of this event loop, so it has decided when the next one runs. */
+    private Future<Local> decided(Told told, Local accepted) {
+        Promise<Local> decided = Promise.promise();
+        vertx.runOnContext(_ -> {
+            if (told.failure == null) {
+                decided.complete(accepted);
+            } else {
+                byId.remove(told.request.id());
+                decided.complete(told.failure);
+            }
+        });
+        return decided.future();
+    }
+
+    /** Accepts the request once its pictures are decoded, so that its client is kept alive while the projector runs. */
+    private Future<Local> afterPictures(PictureChat chat, Told told, Local accepted, Runnable schedule) {
+        Pictures.Held held = pictures.hold(chat);
+        if (held == null) {
+            return Future.succeededFuture(new Local.GenerationNews.Broken(
+                    ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
+        }
+        told.held = held;
+        awaitingPictures.put(told.request.id(), told);
+        held.feed()
+                .map(feed -> {
+                    if (awaitingPictures.remove(told.request.id()) != null) {
+                        schedule.run();
+                    }
+                    return feed;
+                })
+                .onFailure(failure -> told.failed(ErrorCode.LOST, String.valueOf(failure.getMessage())));
+        return held.decoded().compose(_ -> decided(told, accepted));
     }
 
     /** @return whether others may go on with it */
@@ -342,6 +396,7 @@ final class Requests {
         private final boolean inJournal;
         private boolean over;
         private boolean broken;
+        private Pictures.@Nullable Held held;
         private Local.GenerationNews.@Nullable Broken failure;
 
         /** @param inJournal whether others are told of it, who may go on with it */
@@ -355,6 +410,11 @@ final class Requests {
             pipeline = now.pipeline();
             tokenizer = now.model().tokenizer();
             this.decoder = decoder;
+        }
+
+        @Override
+        public @Nullable PictureFeed pictures() {
+            return held == null ? null : held.feed().result();
         }
 
         @Override
@@ -457,6 +517,10 @@ final class Requests {
 
         private boolean end() {
             boolean isFirst = !over;
+            if (isFirst && held != null) {
+                awaitingPictures.remove(request.id());
+                held.release().run();
+            }
             over = true;
             byId.remove(request.id());
             if (inJournal) {

@@ -19,6 +19,7 @@ import shoal.bridge.generate.PromptLookup;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.sampling.TokenHistory;
+import shoal.bridge.vision.PictureFeed;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -339,6 +340,11 @@ final class Served {
         driver.feed(new Input.Ready(now.epoch(), accepted.size(), pages, fresh, copies, tried, traits(now, accepted)));
     }
 
+    private @Nullable PictureFeed pictures(long session) {
+        Running generation = running.get(session);
+        return generation == null ? null : generation.listener.pictures();
+    }
+
     private StageTraits traits(Pipeline now, List<Result.TaskAccepted> accepted) {
         int widest = now.hops().stream()
                 .skip(1)
@@ -461,7 +467,12 @@ final class Served {
 
     private void carryOut(Effect effect) {
         switch (effect) {
-            case Effect.Send(Frame frame) -> send(0, frame);
+            case Effect.Send(Frame frame) -> {
+                if (frame instanceof Frame.TokenBatch batch) {
+                    Pictures.sendRows(batch.head(), this::pictures, rows -> send(0, rows));
+                }
+                send(0, frame);
+            }
             case Effect.SendAgain(Frame.Replay replay) -> send(replay.head().stage(), replay);
             case Effect.Release(Frame.Release release) -> ways.values().forEach(way -> way.send(release));
             case Effect.PromptRead read -> {

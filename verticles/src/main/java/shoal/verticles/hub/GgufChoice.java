@@ -42,6 +42,10 @@ final class GgufChoice {
         return path.toLowerCase(Locale.ROOT).endsWith(".gguf");
     }
 
+    static boolean isQuantisation(String name) {
+        return QUANTISATION.matcher(name).matches();
+    }
+
     boolean isEmpty() {
         return models.isEmpty();
     }

@@ -12,9 +12,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
+import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.Home;
@@ -89,11 +91,52 @@ public final class ModelResolver {
         });
     }
 
+    /**
+     * The projectors that may belong to a model, the likeliest first. That of a repository is downloaded.
+     *
+     * @param model what {@link #resolve} gave for the name
+     */
+    public List<Path> projectors(String name, Path model) throws IOException {
+        Path local = existing(name);
+        LibraryModel listed = local == null ? listed(name) : null;
+        if (listed != null && listed.projector() != null) {
+            return List.of(listed.projector());
+        }
+        boolean mayBeOnHub = local == null && !isTaggedFolder(name) && (listed == null || name.startsWith("hf.co/"));
+        List<Path> beside = projectorsBeside(model);
+        if (!beside.isEmpty() || !mayBeOnHub || HubAddress.parse(name, settings.endpoint()) == null) {
+            return beside;
+        }
+        return locate(name, (source, _, _) -> {
+            List<String> best = ProjectorNames.candidates(String.valueOf(model.getFileName()), source.paths(), true);
+            return best.isEmpty() ? List.of() : List.of(withAllParts(new SourceFolder(source, ""), best.getFirst()));
+        });
+    }
+
+    /** Those in a model's folder, or in the one above a folder that is named after a quantisation. */
+    public static List<Path> projectorsBeside(Path model) {
+        Path own = Objects.requireNonNull(model.toAbsolutePath().getParent());
+        boolean alone = new GgufChoice(LibraryFolders.names(own)).matching("").size() <= 1;
+        return Stream.concat(
+                        Stream.of(own),
+                        Stream.ofNullable(
+                                GgufChoice.isQuantisation(String.valueOf(own.getFileName())) ? own.getParent() : null))
+                .flatMap(folder ->
+                        ProjectorNames.candidates(
+                                        String.valueOf(model.getFileName()), LibraryFolders.names(folder), alone)
+                                .stream()
+                                .map(folder::resolve))
+                .toList();
+    }
+
+    private static boolean isTaggedFolder(String name) throws IOException {
+        int colon = name.lastIndexOf(':');
+        return colon > 0 && existing(name.substring(0, colon)) != null;
+    }
+
     /** Another program's model of this name, unless the name means a folder here or the hub is to be asked for news. */
     private @Nullable LibraryModel listed(String name) throws IOException {
-        int colon = name.lastIndexOf(':');
-        boolean isFolder = colon > 0 && existing(name.substring(0, colon)) != null;
-        return isFolder || (settings.refresh() && name.startsWith("hf.co/"))
+        return isTaggedFolder(name) || (settings.refresh() && name.startsWith("hf.co/"))
                 ? null
                 : settings.libraries().find(name.strip());
     }
@@ -143,6 +186,9 @@ public final class ModelResolver {
                 throw new MalformedException("the address names both " + path + " and :" + tag + ". Give one of them.");
             }
             return withAllParts(folder, path.substring(folder.prefix().length()));
+        }
+        if (ProjectorNames.isProjector(tag) && folder.paths().contains(tag)) {
+            return withAllParts(folder, tag);
         }
         var choice = new GgufChoice(folder.paths());
         List<String> found = choice.matching(tag);

@@ -432,6 +432,11 @@ public final class InferenceStageVerticle extends VerticleBase {
                     member.stage().learn(tokens);
                     return null;
                 });
+            case Frame.PictureRows rows ->
+                learn(rows.pipeline(), rows.epoch(), 0, 0, member -> {
+                    member.stage().expect(rows);
+                    return null;
+                });
             case Frame.Embed texts -> embed(texts, done);
             case Frame.Release release -> release(release);
             case Frame.CopyTo copies -> {

@@ -57,6 +57,7 @@ final class PipelineStage implements AutoCloseable {
     private final PageCopies copies = new PageCopies();
     private final SnapshotCopies snapshotCopies = new SnapshotCopies();
     private final @Nullable StageGuessing guessing;
+    private final PendingPictureRows pictures = new PendingPictureRows();
     private final WireRows rows;
     private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
@@ -139,6 +140,11 @@ final class PipelineStage implements AutoCloseable {
         return run(task, batch.head(), List.of(), () -> new Batch.Input.Tokens(ids));
     }
 
+    /** Keeps rows for the micro-batch of token ids that follows them. */
+    void expect(Frame.PictureRows next) {
+        pictures.add(next);
+    }
+
     /** Runs a micro-batch of the stage before. */
     @Nullable Frame run(Command.ExecuteTask task, Frame.Activation batch) {
         if (!ledger.take(batch.head())) {
@@ -174,7 +180,7 @@ final class PipelineStage implements AutoCloseable {
         }
         MemorySegment output;
         try {
-            var batch = new Batch(slices(head), input);
+            var batch = pictures.attach(new Batch(slices(head), input), head, stage.pictureWidth());
             if (!waiting.isEmpty() || stage.layersHere() < stage.range().count()) {
                 return begin(task, head, busyBefore, batch);
             }

@@ -42,6 +42,7 @@ import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.projector.ProjectorVerticle;
 import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
@@ -353,6 +354,7 @@ public final class RoleProcess {
         if (stages != null) {
             deploy(vertx, quic.beside(new InferenceStageVerticle(quic, bus, profile, stages)));
             deploy(vertx, new ShardLoaderVerticle(quic, bus, profile, files));
+            deploy(vertx, new ProjectorVerticle(quic, bus, profile, files));
         }
         deploy(vertx, new CommandVerticle(quic, bus, profile, role, files, machine, software));
         if (role != Role.RENDEZVOUS) {

@@ -13,6 +13,7 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
@@ -30,11 +31,26 @@ public final class WebClient {
     private final Map<String, String> environment;
     private final Proxies proxies;
     private final Tokens tokens;
+    private final @Nullable Consumer<URI> guard;
     private @Nullable SSLSocketFactory tls;
     private @Nullable Netrc netrc;
 
     /** Reads no file before the first request. */
     public WebClient(Map<String, String> environment, Tokens tokens) {
+        this(environment, tokens, null);
+    }
+
+    /**
+     * A client for addresses that somebody else chose. It sends none of this user's logins.
+     *
+     * @param guard sees each address before it is asked, those of redirects too, and throws to refuse it
+     */
+    public static WebClient anonymous(Map<String, String> environment, Consumer<URI> guard) {
+        return new WebClient(environment, Tokens.NONE, guard);
+    }
+
+    private WebClient(Map<String, String> environment, Tokens tokens, @Nullable Consumer<URI> guard) {
+        this.guard = guard;
         this.environment = environment;
         this.proxies = new Proxies(environment);
         this.tokens = tokens;
@@ -92,6 +108,9 @@ public final class WebClient {
             throw new PermanentFailureException(
                     WebAddress.shown(address) + " is no http or https address. Check the address.");
         }
+        if (guard != null) {
+            guard.accept(address);
+        }
         HttpURLConnection connection =
                 proxies.open(URI.create(address.toASCIIString().replaceFirst("^(\\w+://)[^/?#]*@", "$1")));
         if (connection instanceof HttpsURLConnection secure) {
@@ -122,7 +141,7 @@ public final class WebClient {
     /** A login in the address comes first, then a token, then .netrc. Empty if none is meant for this server. */
     private String authorization(URI asked, URI address) throws IOException {
         String login = (isSameOrigin(asked, address) ? asked : address).getUserInfo();
-        if (login == null) {
+        if (login == null && guard == null) {
             String token = tokens.tokenFor(address);
             if (!token.isEmpty()) {
                 return "Bearer " + token;

@@ -3,22 +3,38 @@ package shoal.verticles.cli;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.store.ModelSplitter;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Models with recurrent states, sliding windows, wide rows and draft blocks, on nodes in processes of their own. */
 @Tag("slow")
@@ -87,7 +103,12 @@ final class RecentFamiliesIT {
         for (JsonNode model : models) {
             Path path = TinyModels.file(model.path("name").asString());
             try (ModelFile file = ModelFile.open(path)) {
-                program.seeds(path, Architectures.config(file.header()).layers());
+                new ModelSplitter()
+                        .split(
+                                path,
+                                Architectures.config(file.header()).layers(),
+                                Files.createDirectories(directory.resolve("seeds")),
+                                model.path("name").asString() + "-");
             }
         }
         start(directory.resolve("seeds"), 3);
@@ -111,6 +132,89 @@ final class RecentFamiliesIT {
             coordinator.closeInput();
             coordinator.awaitExit();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void anAnswerAboutAPictureSurvivesItsLastStageAndItsFirst(int family) throws Exception {
+        Path model = directory.resolve("models/seeing.gguf");
+        JsonNode reference = TinyModels.writeSeeing(family, model);
+        Path seeds = program.seeds(model, 2);
+        Files.copy(model.resolveSibling("mmproj-F32.gguf"), seeds.resolve("mmproj-F32.gguf"));
+        start(seeds, 4);
+        Program.Running coordinator = coordinator("first", "coordinator.model=null");
+        coordinator.awaitEvent("swarm_ready");
+        ObjectNode body = Program.JSON
+                .createObjectNode()
+                .put("temperature", 0)
+                .put("max_tokens", TOKENS)
+                .put("stream", true);
+        try (ModelFile file = ModelFile.open(model)) {
+            Tokenizers.of(file.header())
+                    .endOfGeneration()
+                    .forEach(id -> body.withObject("logit_bias").put(id.toString(), -100));
+        }
+        ArrayNode parts =
+                body.putArray("messages").addObject().put("role", "user").putArray("content");
+        parts.addObject().put("type", "image_url").put("image_url", TinyModels.base64("square.png"));
+        parts.addObject().put("type", "text").put("text", "What is in the picture?");
+        Streams.Told undisturbed = chat(coordinator, body, null);
+        assertTrue(undisturbed
+                .text()
+                .startsWith(reference.at("/prompts/0/exact/text").asString().substring(0, 5)));
+        Streams.Told told = undisturbed;
+        for (int stage : new int[] {1, 0}) {
+            told = chat(
+                    coordinator,
+                    body,
+                    Objects.requireNonNull(nodes.get(
+                            told.last().at("/shoal/stages/" + stage + "/node").asString())));
+            assertEquals(undisturbed.text(), told.text(), coordinator::said);
+        }
+    }
+
+    /** @param victim is killed during the answer */
+    private static Streams.Told chat(Program.Running coordinator, JsonNode body, Program.@Nullable Running victim)
+            throws Exception {
+        var request = HttpRequest.newBuilder(
+                        URI.create(coordinator.awaitEvent("ready").path("api").asString() + "/chat/completions"))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body.toString()))
+                .build();
+        var chunks = new ArrayList<JsonNode>();
+        try (var http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            http.send(request, HttpResponse.BodyHandlers.ofLines())
+                    .body()
+                    .filter(line -> line.startsWith("data: {"))
+                    .forEach(line -> {
+                        chunks.add(Program.JSON.readTree(line.substring("data: ".length())));
+                        if (victim != null && chunks.size() == 20) {
+                            victim.process.destroyForcibly();
+                        }
+                    });
+        }
+        assertEquals(victim != null, chunks.getLast().at("/shoal/recoveries").asInt(0) > 0, chunks.getLast()::toString);
+        return new Streams.Told(
+                chunks.stream()
+                        .map(chunk -> chunk.at("/choices/0/delta/content").asString(""))
+                        .collect(Collectors.joining()),
+                chunks.getLast(),
+                false);
+    }
+
+    @Test
+    void theChatTakesAPicture() throws Exception {
+        Path model = directory.resolve("models/seeing.gguf");
+        JsonNode reference = TinyModels.writeSeeing(2, model).at("/prompts/1");
+        Program.Running chat = program.start("chat", "chat", "--model", model.toString(), "--json", "--tokens", "24");
+        chat.process
+                .getOutputStream()
+                .write(("/image '" + TinyModels.ofPictures("wide.png") + "'\r\nWhat is in the picture?\r\n")
+                        .getBytes(StandardCharsets.UTF_8));
+        chat.closeInput();
+        chat.awaitExit();
+        assertTrue(chat.said().contains(reference.at("/exact/text").toString()), chat::said);
     }
 
     private void start(Path seeds, int count) {

@@ -59,4 +59,9 @@ public final class HostKernels implements Kernels {
     public void close() {
         pool.close();
     }
+
+    /** These kernels for a network that is no stage, such as a projector. It shares their threads, so only one of the two may run. */
+    public HostEncoder encoder() {
+        return new HostEncoder(operations, pool);
+    }
 }

@@ -40,18 +40,31 @@ public final class ChatEncoder {
     /** Harmless tags that the template may look for in messages, such as {@code </think>}. They get no mark. */
     private final Set<String> templateTags;
 
+    private final @Nullable PictureMarks pictures;
+
     /** @throws MalformedException if the tokenizer is not one of a model that generates text */
     public ChatEncoder(ChatTemplate template, Tokenizer tokenizer) {
         if (!(tokenizer instanceof FragmentTokenizer known)) {
             throw new MalformedException("chat needs a SentencePiece or byte-pair tokenizer");
         }
         this.template = template;
+        pictures = null;
         this.tokenizer = known;
         vocabulary = known.vocabulary();
         reserved = new ReservedTokens(vocabulary, template);
         templateTags = template.find(TAG).stream()
                 .filter(tag -> !reserved.anyStartsWith(tag))
                 .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** An encoder that also turns these marks into their ids. */
+    public ChatEncoder(ChatEncoder plain, PictureMarks pictures) {
+        template = plain.template;
+        tokenizer = plain.tokenizer;
+        vocabulary = plain.vocabulary;
+        reserved = plain.reserved;
+        templateTags = plain.templateTags;
+        this.pictures = pictures;
     }
 
     public ChatTemplate template() {
@@ -111,7 +124,7 @@ public final class ChatEncoder {
         if (vocabulary.addsBegin() && !hasBegin) {
             ids.add(vocabulary.beginOfText());
         }
-        tokenizer.encode(fragments, reserved::contains, ids);
+        tokenizer.encode(pictures == null ? fragments : pictures.cut(fragments), reserved::contains, ids);
         return ids.toArray();
     }
 

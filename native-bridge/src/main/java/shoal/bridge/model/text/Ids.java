@@ -7,9 +7,9 @@ final class Ids {
     private int[] values = new int[64];
     private int count;
 
-    /** Ids below 0 are none and are left out. */
+    /** The id -1 is none and is left out. Lower ones are the marks of pictures. */
     void add(int id) {
-        if (id < 0) {
+        if (id == -1) {
             return;
         }
         if (count == values.length) {

@@ -79,8 +79,9 @@ final class MessageRequest {
                     case "tool_result" ->
                         chat.result(
                                 text(block, inner, "tool_use_id"),
-                                (flag(block, "is_error") ? "Error: " : "")
-                                        + ChatBody.joinedResult(block.path("content"), inner + "content"));
+                                flag(block, "is_error") ? "Error: " : "",
+                                block.path("content"),
+                                inner + "content");
                     default -> rest.add(block);
                 }
             }
@@ -89,11 +90,11 @@ final class MessageRequest {
             }
             content = rest;
         }
-        String joined = ChatBody.joined(content, path + "content");
+
         if (role.equals("assistant")) {
-            chat.assistantText(joined);
+            chat.assistantText(ChatBody.joined(content, path + "content"));
         } else {
-            chat.message(role, joined);
+            chat.message(role, content, path + "content");
         }
     }
 }

@@ -40,6 +40,13 @@ public final class ChatBody {
         return messages.addObject().put("role", role).put("content", content);
     }
 
+    /** @param content a text, or a list of texts and pictures in any vendor's form */
+    public void message(String role, JsonNode content, String path) {
+        message(role, "").set("content", withPictures("", content, path, type -> {
+            throw PictureParts.unknown(path, type);
+        }));
+    }
+
     /** Text, thoughts and calls that follow one another make one assistant message, as the model wrote them. */
     private ObjectNode assistant() {
         return messages.path(messages.size() - 1) instanceof ObjectNode last
@@ -78,8 +85,21 @@ public final class ChatBody {
                         arguments.isString() ? arguments.asString() : isGiven(arguments) ? arguments.toString() : "{}");
     }
 
-    public ObjectNode result(String callId, String content) {
-        return message("tool", content).put("tool_call_id", callId);
+    /**
+     * A tool's result. An agent cannot take a part back out of its history, so the model is told of one that is not understood.
+     *
+     * @param prefix goes before the content
+     */
+    public ObjectNode result(String callId, String prefix, JsonNode content, String path) {
+        return message("tool", "")
+                .put("tool_call_id", callId)
+                .set(
+                        "content",
+                        withPictures(
+                                prefix,
+                                content,
+                                path,
+                                type -> "[A part of type " + type + " is left out: this model cannot read it.]"));
     }
 
     /** @param tool gives {@code description} and {@code strict} */
@@ -104,13 +124,24 @@ public final class ChatBody {
     /** Joins a text or a list of text parts. @throws ApiException for a picture or a file */
     public static String joined(JsonNode content, String path) {
         return joined(content, path, type -> {
-            throw ApiException.wrong(path, path + " has a part of type " + type + "; only texts are understood");
+            throw ApiException.wrong(path, path + " has a part of type " + type + "; only texts are understood there");
         });
     }
 
-    /** The same for a tool's result. An agent cannot take a picture back out of its history, so the model is told of it instead. */
-    public static String joinedResult(JsonNode content, String path) {
-        return joined(content, path, type -> "[A part of type " + type + " is left out: this model reads only text.]");
+    /** One text, unless there is a picture. */
+    private JsonNode withPictures(String prefix, JsonNode content, String path, UnaryOperator<String> otherPart) {
+        if (!content.isArray() || content.valueStream().allMatch(part -> PictureParts.read(part) == null)) {
+            return body.stringNode(prefix + joined(content, path, otherPart));
+        }
+        ArrayNode parts = body.arrayNode();
+        if (!prefix.isEmpty()) {
+            parts.add(PictureParts.text(prefix));
+        }
+        for (JsonNode part : content) {
+            ObjectNode picture = PictureParts.read(part);
+            parts.add(picture != null ? picture : PictureParts.text(textOf(part, otherPart)));
+        }
+        return parts;
     }
 
     private static String joined(JsonNode content, String path, UnaryOperator<String> otherPart) {
@@ -120,10 +151,10 @@ public final class ChatBody {
         if (!content.isArray()) {
             throw ApiException.wrong(path, path + " is " + kind(content) + ", it must be a text or a list of parts");
         }
-        return content.valueStream()
-                .map(part -> part.path("text").isString()
-                        ? part.path("text").asString()
-                        : otherPart.apply(kind(part.path("type"))))
-                .collect(Collectors.joining("\n"));
+        return content.valueStream().map(part -> textOf(part, otherPart)).collect(Collectors.joining("\n"));
+    }
+
+    private static String textOf(JsonNode part, UnaryOperator<String> otherPart) {
+        return part.path("text").isString() ? part.path("text").asString() : otherPart.apply(kind(part.path("type")));
     }
 }

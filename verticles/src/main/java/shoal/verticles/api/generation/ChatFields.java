@@ -67,11 +67,14 @@ public final class ChatFields {
         }
         JsonNode content = object.path("content");
         if (content instanceof ArrayNode parts) {
-            for (JsonNode part : parts) {
-                if (!part.path("type").asString("").equals("text")
+            for (int i = 0; i < parts.size(); i++) {
+                JsonNode part = parts.get(i);
+                ObjectNode picture = PictureParts.read(part);
+                if (picture != null) {
+                    parts.set(i, picture);
+                } else if (!part.path("type").asString("").equals("text")
                         || !part.path("text").isString()) {
-                    throw ApiException.wrong(
-                            path + ".content", path + ".content has a part that is no text; only texts are understood");
+                    throw PictureParts.unknown(path + ".content", kind(part.path("type")));
                 }
             }
         } else if (isGiven(content) && !content.isString()) {

@@ -23,8 +23,7 @@ public record Failures(ErrorForm form, ApiMetrics metrics) implements Handler<Ro
             case CommandBus.LocalFailure refused -> ApiException.refused(String.valueOf(refused.getMessage()));
             case null ->
                 request.statusCode() == 413
-                        ? ApiException.of(
-                                413, "request_too_large", "the body has more than " + JsonBodies.MAX_BYTES + " bytes")
+                        ? JsonBodies.tooLarge()
                         : ApiException.of(request.statusCode(), "invalid_request", "the request is no good");
             default -> {
                 LOG.warn("a request failed", request.failure());

@@ -6,18 +6,29 @@ import io.vertx.core.WorkerExecutor;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.RoutingContext;
 import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.JsonFault;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
 import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.TokenStreamContext;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Parses and checks request bodies off the event loop. */
 public final class JsonBodies {
+    /** Of a body without its pictures. */
     public static final int MAX_BYTES = 8 << 20;
+
+    public static final int MAX_WITH_PICTURES = 32 << 20;
+
+    /** The fields in which the vendors put base64. */
+    private static final Set<String> PICTURE_FIELDS = Set.of("url", "image_url", "data", "images");
+
     private static final int MAX_DEPTH = 64;
 
     /** So many requests are read at once. One takes up to a second, if it is made for that: a schema becomes a grammar there. */
@@ -26,6 +37,7 @@ public final class JsonBodies {
     private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
                     .streamReadConstraints(StreamReadConstraints.builder()
                             .maxNestingDepth(MAX_DEPTH)
+                            .maxStringLength(MAX_WITH_PICTURES)
                             .build())
                     .build())
             .build();
@@ -55,7 +67,35 @@ public final class JsonBodies {
         return readers.executeBlocking(work, false);
     }
 
+    static ApiException tooLarge() {
+        return ApiException.of(
+                413,
+                "request_too_large",
+                "the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_PICTURES
+                        + " with its pictures");
+    }
+
+    /** Counts without building a tree, which takes many times the size of a body of small values. */
+    private static long pictureBytes(byte[] body) {
+        long bytes = 0;
+        try (JsonParser parser = JSON.createParser(body)) {
+            for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+                TokenStreamContext place = parser.streamReadContext();
+                String field = (place.inArray() ? place.getParent() : place).currentName();
+                if (token == JsonToken.VALUE_STRING && field != null && PICTURE_FIELDS.contains(field)) {
+                    bytes += parser.getStringLength();
+                }
+            }
+            return bytes;
+        } catch (JacksonException malformed) {
+            return bytes;
+        }
+    }
+
     private static ObjectNode object(@Nullable Buffer body) {
+        if (body != null && body.length() > MAX_BYTES && body.length() - pictureBytes(body.getBytes()) > MAX_BYTES) {
+            throw tooLarge();
+        }
         try {
             if (body != null && JSON.readTree(body.getBytes()) instanceof ObjectNode object) {
                 return object;

@@ -81,7 +81,7 @@ public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots)
                 .put("total_slots", slots)
                 .put("chat_template", model.facts().chatTemplate());
         json.putObject("default_generation_settings").put("n_ctx", model.facts().contextLength());
-        json.putObject("modalities").put("vision", false).put("audio", false);
+        json.putObject("modalities").put("vision", model.sees()).put("audio", false);
         return json;
     }
 }

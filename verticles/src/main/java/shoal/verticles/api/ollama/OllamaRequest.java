@@ -14,11 +14,14 @@ import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.ChatBody;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.PictureParts;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Translates the bodies of {@code /api/chat} and {@code /api/generate}. Ollama's options have llama.cpp's names, as Shoal's do. */
@@ -42,9 +45,10 @@ final class OllamaRequest {
         String path = "messages[" + index + "].";
         String role = text(message, path, "role");
         String content = ChatBody.joined(message.path("content"), path + "content");
-        refuse(message, "images", "only texts are understood");
+
         switch (role) {
             case "assistant" -> {
+                refuse(message, "images", "put pictures into a user's message");
                 chat.thought(ChatBody.joined(message.path("thinking"), path + "thinking"));
                 chat.assistantText(content);
                 unanswered.clear();
@@ -60,24 +64,27 @@ final class OllamaRequest {
                 ObjectNode result = chat.result(
                         message.path("tool_call_id")
                                 .asString(Objects.requireNonNullElse(unanswered.poll(), "call_" + index)),
-                        content);
+                        "",
+                        withImages(message, content),
+                        path + "content");
                 if (message.path("tool_name").isString()) {
                     result.set("name", message.path("tool_name"));
                 }
             }
-            default -> chat.message(role, content);
+            default -> chat.message(role, withImages(message, content), path + "content");
         }
     }
 
     /** @param raw whether the prompt is continued as it is, without the chat template */
     static Translation generate(ObjectNode body, boolean raw) {
-        refuse(body, "images", "only texts are understood");
+
         refuse(body, "suffix", "put all text into prompt");
         refuse(body, "template", "send the finished prompt with raw: true");
         refuse(body, "context", "send the conversation to /api/chat");
         ChatBody chat = settings(body);
         String prompt = text(body, "", "prompt");
         if (raw) {
+            refuse(body, "images", "pictures need the chat template, so leave raw out");
             return translation(
                     GenerationRequest.of(chat.json(), List.of(new Local.Prompt.Text(prompt)), 0, false), false);
         }
@@ -85,8 +92,20 @@ final class OllamaRequest {
         if (!system.isEmpty()) {
             chat.message("system", system);
         }
-        chat.message("user", prompt);
+        chat.message("user", withImages(body, prompt), "prompt");
         return translation(GenerationRequest.chat(chat.json()), false);
+    }
+
+    /** Ollama puts a message's pictures before its text. */
+    private static JsonNode withImages(JsonNode message, String text) {
+        ArrayNode parts = JsonMapper.shared().createArrayNode();
+        for (JsonNode image : list(message, "images")) {
+            if (!image.isString()) {
+                throw ApiException.wrong("images", "an entry of images is " + kind(image) + ", it must be base64");
+            }
+            parts.add(PictureParts.of(image.asString()));
+        }
+        return parts.add(PictureParts.text(text));
     }
 
     private static ChatBody settings(ObjectNode body) {

@@ -101,10 +101,11 @@ final class ResponseRequest {
     private JsonNode recall(String id, String code) {
         String json = store.get(id, code);
         recalledChars += json.length();
-        if (recalledChars > JsonBodies.MAX_BYTES) {
+        if (recalledChars > JsonBodies.MAX_WITH_PICTURES) {
             throw ApiException.wrong(
                     "input",
-                    "input refers to more than " + JsonBodies.MAX_BYTES + " characters; shorten the conversation");
+                    "input refers to more than " + JsonBodies.MAX_WITH_PICTURES
+                            + " characters; shorten the conversation");
         }
         return JsonMapper.shared().readTree(json);
     }
@@ -113,11 +114,11 @@ final class ResponseRequest {
         switch (isGiven(item.path("type")) ? text(item, path, "type") : "message") {
             case "message" -> {
                 String role = text(item, path, "role");
-                String content = ChatBody.joined(item.path("content"), path + "content");
+                JsonNode content = item.path("content");
                 if (role.equals("assistant")) {
-                    chat.assistantText(content);
+                    chat.assistantText(ChatBody.joined(content, path + "content"));
                 } else {
-                    chat.message(role, content);
+                    chat.message(role, content, path + "content");
                 }
             }
             case "reasoning" ->
@@ -131,7 +132,7 @@ final class ResponseRequest {
                         functionName(item, path),
                         Replies.object().put("input", text(item, path, "input")));
             case "function_call_output", "custom_tool_call_output" ->
-                chat.result(text(item, path, "call_id"), ChatBody.joinedResult(item.path("output"), path + "output"));
+                chat.result(text(item, path, "call_id"), "", item.path("output"), path + "output");
             default ->
                 throw ApiException.wrong(
                         path + "type",

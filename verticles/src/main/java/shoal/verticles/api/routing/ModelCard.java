@@ -49,6 +49,12 @@ public record ModelCard(String name, boolean ready, Local.ModelFacts facts) {
                 .put("owned_by", "shoal")
                 .put("ready", ready);
         facts.capabilities().forEach(entry.putArray("capabilities")::add);
+        if (sees()) {
+            entry.putObject("architecture")
+                    .putArray("input_modalities")
+                    .add("text")
+                    .add("image");
+        }
         if (facts.contextLength() > 0) {
             entry.put("context_length", facts.contextLength()).put("max_model_len", facts.contextLength());
             entry.putObject("meta")
@@ -60,6 +66,10 @@ public record ModelCard(String name, boolean ready, Local.ModelFacts facts) {
                     .put("n_embd", facts.hidden());
         }
         return entry;
+    }
+
+    public boolean sees() {
+        return facts.capabilities().contains("vision");
     }
 
     /** Whether a name means this model, apart from letter case, the hub's owner, {@code :latest}, the file's ending and its type. */

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Detokenizer;
+import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
@@ -104,19 +105,32 @@ public final class ChatFormat {
             @Nullable List<?> tools,
             ToolChoice choice,
             Map<String, ? extends @Nullable Object> variables) {
+        return prompt(messages, tools, choice, variables, null);
+    }
+
+    /** The same for messages whose texts hold the marks of pictures. */
+    public List<Integer> prompt(
+            List<?> messages,
+            @Nullable List<?> tools,
+            ToolChoice choice,
+            Map<String, ? extends @Nullable Object> variables,
+            @Nullable PictureMarks pictures) {
+        ChatEncoder chosen = pictures == null ? encoder : new ChatEncoder(encoder, pictures);
         List<?> offered = tools == null || choice.mode() == ToolChoice.Mode.NONE ? List.of() : tools;
         Dialect dialect = dialect(!offered.isEmpty());
         Continuation from = Continuation.of(messages, variables);
         List<?> earlier = Continuation.isAskedFor(variables) ? messages.subList(0, messages.size() - 1) : messages;
         Function<String, List<Integer>> encode =
-                begun -> Arrays.stream(dialect.prompt.encode(encoder, earlier, offered, variables, begun))
+                begun -> Arrays.stream(dialect.prompt.encode(chosen, earlier, offered, variables, begun))
                         .boxed()
                         .toList();
         List<Integer> prompt = encode.apply("");
         if (from == Continuation.NONE) {
             return prompt;
         }
-        boolean inThought = start(dialect.form, prompt, Continuation.NONE) == ReplyStart.THOUGHT_OPENED;
+        List<Integer> text =
+                prompt.stream().filter(id -> PictureMarks.picture(id) < 0).toList();
+        boolean inThought = start(dialect.form, text, Continuation.NONE) == ReplyStart.THOUGHT_OPENED;
         return encode.apply(from.write((Map<?, ?>) messages.getLast(), dialect.form, inThought, dialect.prompt::hide));
     }
 

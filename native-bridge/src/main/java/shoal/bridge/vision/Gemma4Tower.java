@@ -1,0 +1,138 @@
+package shoal.bridge.vision;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.ObjIntConsumer;
+import shoal.bridge.kernel.host.HostEncoder.Chunk;
+import shoal.bridge.kernel.host.HostEncoder.Rows;
+import shoal.bridge.kernel.host.HostWeights;
+
+/** {@code gemma4v}: the vision encoder of Gemma 4. */
+final class Gemma4Tower implements VisionTower {
+    private record Attention(
+            Norm before,
+            Linear query,
+            Linear key,
+            Linear value,
+            Norm queryNorm,
+            Norm keyNorm,
+            Linear out,
+            Norm after) {}
+
+    private record FeedForward(Norm before, Linear gate, Linear up, Linear down, Norm after) {}
+
+    private final VisionWeights weights;
+    private final int pooled;
+    private final Linear embedding;
+
+    /** The columns' table, then the rows'. */
+    private final HostWeights positions;
+
+    private final List<Attention> attentions = new ArrayList<>();
+    private final List<FeedForward> feeds = new ArrayList<>();
+    private final float[] outputBias;
+    private final float[] outputScale;
+    private final Linear projection;
+
+    /** @param pooled patches of a token */
+    Gemma4Tower(VisionWeights weights, int patchValues, int pooled) {
+        this.weights = weights;
+        this.pooled = pooled;
+        int hidden = weights.hidden;
+        embedding = weights.linear("v.patch_embd", hidden, patchValues);
+        positions = weights.table("v.position_embd.weight", hidden);
+        for (int i = 0; i < weights.layers; i++) {
+            String block = "v.blk." + i + ".";
+            attentions.add(new Attention(
+                    weights.rmsNorm(block + "ln1", hidden),
+                    weights.linear(block + "attn_q", hidden, hidden),
+                    weights.linear(block + "attn_k", hidden, hidden),
+                    weights.linear(block + "attn_v", hidden, hidden),
+                    weights.rmsNorm(block + "attn_q_norm", weights.headSize),
+                    weights.rmsNorm(block + "attn_k_norm", weights.headSize),
+                    weights.linear(block + "attn_out", hidden, hidden),
+                    weights.rmsNorm(block + "attn_post_norm", hidden)));
+            feeds.add(new FeedForward(
+                    weights.rmsNorm(block + "ln2", hidden),
+                    weights.linear(block + "ffn_gate", weights.inner, hidden),
+                    weights.linear(block + "ffn_up", weights.inner, hidden),
+                    weights.linear(block + "ffn_down", hidden, weights.inner),
+                    weights.rmsNorm(block + "ffn_post_norm", hidden)));
+        }
+        outputBias = weights.vector("v.std_bias", hidden, 0);
+        outputScale = weights.vector("v.std_scale", hidden, 1);
+        projection = weights.linear("mm.input_projection", weights.projected, hidden);
+    }
+
+    @Override
+    public double ropeBase() {
+        return 100;
+    }
+
+    @Override
+    public float scoreScale() {
+        return 1;
+    }
+
+    @Override
+    public Rows embed(Patches patches, Chunk chunk) {
+        Rows pixels = patches.values(chunk, weights.mean, weights.deviation);
+        float[] values = pixels.values();
+        for (int i = 0; i < pixels.size(); i++) {
+            values[i] = 2 * values[i] - 1;
+        }
+        Rows stream = embedding.apply(pixels);
+        for (int i = 0; i < chunk.count(); i++) {
+            Linear.addTo(stream, i, weights.row(positions, patches.column(chunk.first() + i)), 1);
+            Linear.addTo(stream, i, weights.row(positions, positions.rows() / 2 + patches.row(chunk.first() + i)), 1);
+        }
+        return stream;
+    }
+
+    @Override
+    public Heads heads(int layer, Rows stream) {
+        Attention attention = attentions.get(layer);
+        Rows in = attention.before.apply(stream);
+        return new Heads(
+                attention.queryNorm.apply(attention.query.apply(in)),
+                attention.keyNorm.apply(attention.key.apply(in)),
+                weights.rmsNorm(weights.headSize).apply(attention.value.apply(in)));
+    }
+
+    @Override
+    public void turn(PatchRope rope, Rows rows, Patches patches, int firstPatch) {
+        rope.turn(rows, firstPatch, patches::column, 0, 1);
+        rope.turn(rows, firstPatch, patches::row, 2, 3);
+    }
+
+    @Override
+    public void finish(int layer, Rows stream, Rows attended) {
+        Attention attention = attentions.get(layer);
+        stream.add(attention.after.apply(attention.out.apply(attended)));
+        FeedForward feed = feeds.get(layer);
+        Rows in = feed.before.apply(stream);
+        stream.add(feed.after.apply(feed.down.apply(feed.gate.apply(in).gate(feed.up.apply(in)))));
+    }
+
+    @Override
+    public void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out) {
+        if (layer < weights.layers - 1) {
+            return;
+        }
+        int hidden = weights.hidden;
+        Rows tokens = chunk.scratch().take(chunk.count() / pooled, hidden);
+        float[] patches = stream.values();
+        float[] means = tokens.values();
+        float factor = (float) Math.sqrt(hidden) / pooled;
+        for (int token = 0; token < tokens.count(); token++) {
+            for (int c = 0; c < hidden; c++) {
+                float sum = 0;
+                for (int patch = 0; patch < pooled; patch++) {
+                    sum += patches[(token * pooled + patch) * hidden + c];
+                }
+                means[token * hidden + c] = (sum * factor - outputBias[c]) * outputScale[c];
+            }
+        }
+        out.accept(projection.apply(weights.rmsNorm(hidden).apply(tokens)), 0);
+    }
+}

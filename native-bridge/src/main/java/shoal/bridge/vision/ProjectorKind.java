@@ -1,0 +1,35 @@
+package shoal.bridge.vision;
+
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** The projectors that run, and how their text models take a picture. */
+public enum ProjectorKind {
+    QWEN3VL_MERGER("<|vision_start|>", "<|vision_end|>"),
+    GEMMA4V("<|image>", "<image|>");
+
+    /** The tokens before and after a picture. */
+    final String begin;
+
+    final String end;
+
+    ProjectorKind(String begin, String end) {
+        this.begin = begin;
+        this.end = end;
+    }
+
+    /** Null for a family that cannot see. */
+    static @Nullable ProjectorKind forModel(String architecture) {
+        return switch (architecture) {
+            case "qwen3vl", "qwen3vlmoe", "qwen35", "qwen35moe" -> QWEN3VL_MERGER;
+            case "gemma4" -> GEMMA4V;
+            default -> null;
+        };
+    }
+
+    /** As in the file's {@code projector_type}. */
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,152 @@
+package shoal.verticles.coordinator;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.PictureFeed;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.Pixels;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.Contact;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Slice;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.quic.QuicEndpoint;
+
+/** Brings the pictures of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
+final class Pictures {
+    private static final int READERS = 4;
+    private static final long MAX_CACHE_BYTES = 2L << 30;
+
+    private final Vertx vertx;
+    private final QuicEndpoint endpoint;
+    private final Profile profile;
+    private final ProjectorFinder finder;
+    private final Supplier<@Nullable Pipeline> pipeline;
+    private final VectorCache cache =
+            new VectorCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
+    private final WorkerExecutor readers;
+
+    /** It has one thread, because a decoded photo can take half a gigabyte. */
+    private final WorkerExecutor decoder;
+
+    /** The node encodes one picture at a time. */
+    private Future<?> lastEncoding = Future.succeededFuture();
+
+    /**
+     * The pictures of one request.
+     *
+     * @param decoded fails if a file is damaged
+     * @param release is to run once, when the request is over
+     */
+    record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
+
+    Pictures(
+            Vertx vertx,
+            QuicEndpoint endpoint,
+            Profile profile,
+            ProjectorFinder finder,
+            Supplier<@Nullable Pipeline> pipeline) {
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.finder = finder;
+        this.pipeline = pipeline;
+        profile.api().allowedPictureOrigins(); // A wrong entry is refused at the start.
+        readers = vertx.createSharedWorkerExecutor("picture-reader", READERS);
+        decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
+    }
+
+    /** Tokenizes a conversation that {@link PictureChat#hasPictures}. A projector that was seeded after the start is found now. */
+    Future<PictureChat> read(Model model, Local.Prompt chat) {
+        return (model.pictures().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
+            ProjectorFinder.Found projector = finder.found();
+            return readers.executeBlocking(
+                    () -> new PictureChat(
+                            (Local.Prompt.Chat) chat, model, projector == null ? null : projector.config(), profile),
+                    false);
+        });
+    }
+
+    /** Starts on the pictures whose vectors are not here; null if there is no room for them now. */
+    @Nullable Held hold(PictureChat chat) {
+        ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
+        ProjectorConfig config = projector.config();
+        PicturePrompt prompt = chat.prompt();
+        long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
+        Map<Picture, VectorCache.Entry> entries =
+                cache.hold(prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
+        if (entries == null) {
+            return null;
+        }
+        var decoded = new ArrayList<Future<Void>>();
+        var vectors = new HashMap<Picture, Future<float[]>>();
+        entries.forEach((picture, entry) -> {
+            if (entry.decoded == null) {
+                entry.decoded = decoder.executeBlocking(() -> chat.pixels(picture), false)
+                        .onSuccess(pixels -> encode(projector, picture, pixels, entry))
+                        .onFailure(entry.vectors::fail)
+                        .mapEmpty();
+            }
+            decoded.add(entry.decoded);
+            vectors.put(picture, entry.vectors.future());
+        });
+        return new Held(
+                Future.all(decoded),
+                Future.all(List.copyOf(vectors.values()))
+                        .map(_ -> new PictureFeed(
+                                prompt,
+                                picture -> Objects.requireNonNull(vectors.get(picture))
+                                        .result())),
+                () -> entries.values().forEach(VectorCache.Entry::release));
+    }
+
+    private void encode(ProjectorFinder.Found projector, Picture picture, Pixels pixels, VectorCache.Entry entry) {
+        var frame = new Frame.EncodePicture(
+                projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
+        int values = picture.grid().tokens() * projector.config().vectorWidth();
+        lastEncoding = lastEncoding
+                .transform(_ -> new RemoteEncoding(endpoint, this::firstNode, frame, values).run(vertx, entry::isHeld))
+                .onComplete(entry.vectors);
+    }
+
+    private @Nullable Contact firstNode() {
+        Pipeline now = pipeline.get();
+        return now == null ? null : now.hops().getFirst().node();
+    }
+
+    /** Makes the frames that go ahead of a micro-batch. @param feeds gives null for a sequence without pictures */
+    static void sendRows(BatchHead head, LongFunction<@Nullable PictureFeed> feeds, Consumer<Frame> firstStage) {
+        int row = 0;
+        for (Slice slice : head.slices()) {
+            PictureFeed feed = feeds.apply(slice.session());
+            int offset = row - slice.firstPosition();
+            if (feed != null) {
+                feed.rows(
+                        slice.firstPosition(),
+                        slice.end(),
+                        (position, width, rows) -> firstStage.accept(new Frame.PictureRows(
+                                head.pipeline(),
+                                head.epoch(),
+                                head.number(),
+                                position + offset,
+                                width,
+                                Frame.floats(rows, 0, rows.length))));
+            }
+            row += slice.tokenCount();
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package shoal.verticles.projector;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.WorkerExecutor;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.vision.Pixels;
+import shoal.bridge.vision.Projector;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.quic.FrameStream;
+import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/**
+ * Answers {@link Frame.EncodePicture}. The projector is fetched for the first picture, and is mapped only while it runs. It has
+ * threads of its own, so that other answers go on during the seconds or minutes that a picture takes.
+ */
+public final class ProjectorVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(ProjectorVerticle.class);
+    private static final int MAX_WAITING = 8;
+    private static final int MAX_MESSAGE = 300;
+
+    private final QuicEndpoint endpoint;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ShardStore store;
+    private volatile boolean stopped;
+    private int waiting;
+
+    public ProjectorVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, ShardStore store) {
+        this.endpoint = endpoint;
+        this.bus = bus;
+        this.profile = profile;
+        this.store = store;
+    }
+
+    @Override
+    public Future<?> start() {
+        WorkerExecutor worker = vertx.createSharedWorkerExecutor("projector", 1, 1, TimeUnit.DAYS);
+        endpoint.onStream(
+                StreamKind.PICTURE,
+                stream -> stream.onFrame(frame -> {
+                    if (!stream.peer()
+                            .isCoordinatorOf(
+                                    profile.cluster().name(), profile.cluster().secretFile() != null)) {
+                        stream.refuse(ErrorCode.NOT_ALLOWED, "only coordinators of this cluster may send pictures");
+                    } else if (waiting >= MAX_WAITING) {
+                        stream.refuse(ErrorCode.BUSY, MAX_WAITING + " pictures wait here already; ask again later");
+                    } else if (frame instanceof Frame.EncodePicture picture) {
+                        answer(stream, picture, worker);
+                    } else {
+                        stream.refuse(ErrorCode.UNSUPPORTED, "a node takes ENCODE_PICTURE here, not " + frame.type());
+                    }
+                }));
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        stopped = true;
+        return Future.succeededFuture();
+    }
+
+    private void answer(FrameStream stream, Frame.EncodePicture picture, WorkerExecutor worker) {
+        var gone = new AtomicBoolean();
+        stream.onClose(() -> gone.set(true)).onEnd(() -> gone.set(true));
+        waiting++;
+        bring(picture.projector())
+                .compose(file -> worker.executeBlocking(() -> encode(file, picture, () -> stopped || gone.get())))
+                .compose(vectors -> send(stream, vectors, 0))
+                .onComplete(_ -> waiting--)
+                .onFailure(failure -> {
+                    String message = picture.projector().name() + ": " + failure.getMessage();
+                    stream.refuse(
+                            stopped ? ErrorCode.LOST : ErrorCode.INTERNAL,
+                            message.substring(0, Math.min(MAX_MESSAGE, message.length())));
+                });
+    }
+
+    private Future<Path> bring(Frame.FileEntry file) {
+        if (profile.torrent().enabled()) {
+            var wish = new Local.FetchFile(
+                    file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null);
+            return bus.ask(Addresses.FETCH, wish, Local.FileFetched.class).map(Local.FileFetched::path);
+        }
+        return vertx.executeBlocking(() -> {
+            store.scan(
+                    store.shardsDirectory(),
+                    (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
+            return store.find(file.piecesRoot())
+                    .filter(StoredFile::isWhole)
+                    .map(StoredFile::path)
+                    .orElseThrow(() -> new IOException(
+                            "this node may not fetch it; copy it beside the node's shards, or pass --enable-torrent"));
+        });
+    }
+
+    private float[] encode(Path path, Frame.EncodePicture picture, BooleanSupplier cancelled) throws IOException {
+        long begun = System.nanoTime();
+        try (ModelFile file = ModelFile.open(path);
+                var projector = new Projector(file, profile.compute().threads())) {
+            float[] vectors = projector.encode(
+                    new Pixels(picture.width(), picture.height(), Frame.copy(picture.rgb())), cancelled);
+            LOG.info(
+                    "a picture of {} tokens took {} ms",
+                    vectors.length / projector.config().vectorWidth(),
+                    (System.nanoTime() - begun) / 1_000_000);
+            return vectors;
+        }
+    }
+
+    private static Future<Void> send(FrameStream stream, float[] vectors, int from) {
+        int count = Math.min(vectors.length - from, Frame.PictureVectors.MAX_BYTES / Float.BYTES);
+        if (count == 0) {
+            return stream.end();
+        }
+
+        return stream.send(new Frame.PictureVectors(Frame.floats(vectors, from, count)))
+                .compose(_ -> send(stream, vectors, from + count));
+    }
+}
