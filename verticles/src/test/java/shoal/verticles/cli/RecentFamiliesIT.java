@@ -243,7 +243,7 @@ final class RecentFamiliesIT {
     }
 
     private static Streams streams(Program.Running coordinator) {
-        return new Streams(coordinator.awaitEvent("ready").path("api").asString(), TOKENS, true);
+        return new Streams(coordinator.awaitEvent("ready").path("api").asString(), TOKENS, true).withoutEnd();
     }
 
     private static Streams.UnderWay underWay(Streams streams) throws InterruptedException {

@@ -39,6 +39,7 @@ final class Streams implements AutoCloseable {
     private final int tokens;
     private final boolean resumable;
     private final String model;
+    private String moreFields = "";
     private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -118,12 +119,18 @@ final class Streams implements AutoCloseable {
         this.model = model;
     }
 
+    /** Its requests ban the end tokens of the tiny Qwen models. In another vocabulary those ids are words. */
+    Streams withoutEnd() {
+        moreFields = NO_END;
+        return this;
+    }
+
     /** Half of the requests are greedy, the others draw with a seed. */
     private HttpRequest request(int number) {
         String body = "{\"model\":\"" + model + "\",\"prompt\":\"Once upon a time number " + number
                 + "\",\"max_tokens\":" + tokens
                 + ",\"temperature\":" + number % 2 + ",\"seed\":" + number
-                + NO_END + (resumable ? ",\"stream_options\":{\"resumable\":true}" : "") + ",\"stream\":true}";
+                + moreFields + (resumable ? ",\"stream_options\":{\"resumable\":true}" : "") + ",\"stream\":true}";
         return HttpRequest.newBuilder(URI.create(base + "/completions"))
                 .timeout(BOUND)
                 .header("Content-Type", "application/json")
