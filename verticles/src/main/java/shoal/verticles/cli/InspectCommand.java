@@ -99,10 +99,11 @@ final class InspectCommand implements Callable<Integer> {
                 header.tensors().stream().mapToLong(TensorInfo::elementCount).sum());
         found.put("types", types(header));
         attempt(problems, () -> found.put("measures", measures(Architectures.config(header))));
+        var memoryProblems = new ArrayList<String>(); // They come last, since opening the model names the cause better.
         if (problems.isEmpty() && context.areGiven()) {
             found.put("memory", memory(header)); // A wrong option is an error of the call, not a problem of the file.
         } else {
-            attempt(problems, () -> found.put("memory", memory(header)));
+            attempt(memoryProblems, () -> found.put("memory", memory(header)));
         }
         attempt(problems, () -> found.put("tokenizer", tokenizer(header)));
         found.put("chat_template", header.metadata().containsKey("tokenizer.chat_template"));
@@ -117,6 +118,9 @@ final class InspectCommand implements Callable<Integer> {
             });
         } else {
             attempt(problems, () -> open(file, Architectures.config(header).allLayers(), found));
+        }
+        if (problems.isEmpty()) {
+            problems.addAll(memoryProblems);
         }
         found.put("runs_here", problems.isEmpty());
         if (problems.isEmpty() && found.get("chat_template").equals(true)) {

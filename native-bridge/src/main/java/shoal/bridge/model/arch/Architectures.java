@@ -139,11 +139,11 @@ public final class Architectures {
         }
         CacheType cacheType = cacheType(header, settings.cacheType());
         ModelLayout layout = layout(header);
-        StageMemory memory = StageMemory.of(header, layout, range, cacheType);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
         Weights weights = new Weights(source, settings.kernels());
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, StageExtras.blocks(header));
+        StageMemory memory = StageMemory.of(header, layout, range, cacheType);
         Stage.Extras extras = new StageExtras(
                         source, layout, new StageSettings(settings.kernels(), contextLength, cacheType))
                 .of(range, weights);
