@@ -26,6 +26,18 @@ public final class Bounds {
         return value;
     }
 
+    /** Shortens a message by leaving out its middle, because it begins with the cause and ends with the remedy. */
+    public static String abridge(String message, int maxCharacters) {
+        if (message.length() <= maxCharacters) {
+            return message;
+        }
+        int head = (maxCharacters - 1) / 2;
+        int tail = message.length() - head;
+        return message.substring(0, Character.isLowSurrogate(message.charAt(head)) ? head - 1 : head)
+                + "…"
+                + message.substring(Character.isLowSurrogate(message.charAt(tail)) ? tail + 1 : tail);
+    }
+
     /** @throws IllegalArgumentException naming the bounds if it is outside them, or no number */
     public static void requireBetween(String name, float value, float min, float max) {
         if (!(value >= min && value <= max)) {

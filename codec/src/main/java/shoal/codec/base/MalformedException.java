@@ -2,11 +2,11 @@ package shoal.codec.base;
 
 /**
  * Bytes from outside are not what their format says. The message is one line: what was found, and what is allowed. A
- * stranger's words in it are made harmless: control and format characters become '?', and it is cut at 500 characters.
+ * stranger's words in it are made harmless: control and format characters become '?', and it has at most 1,500 characters.
  */
 public final class MalformedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
-    private static final int MAX_CHARACTERS = 500;
+    private static final int MAX_CHARACTERS = 1_500;
 
     public MalformedException(String message) {
         super(oneLine(message));
@@ -18,14 +18,13 @@ public final class MalformedException extends RuntimeException {
 
     private static String oneLine(String message) {
         var line = new StringBuilder();
-        for (int i = 0; i < message.length() && i < MAX_CHARACTERS; i++) {
-            char c = message.charAt(i);
+        for (char c : Bounds.abridge(message, MAX_CHARACTERS).toCharArray()) {
             switch (Character.getType(c)) {
                 case Character.CONTROL, Character.FORMAT, Character.LINE_SEPARATOR, Character.PARAGRAPH_SEPARATOR ->
                     line.append('?');
                 default -> line.append(c);
             }
         }
-        return message.length() > MAX_CHARACTERS ? line + "…" : line.toString();
+        return line.toString();
     }
 }

@@ -25,6 +25,9 @@ public sealed interface Frame {
     /** A text that a person reads: a name, a reason. */
     int MAX_TEXT_BYTES = 1024;
 
+    /** A message of so many characters fits a frame's text in any script, with room for some words before it. */
+    int MAX_MESSAGE_CHARACTERS = 300;
+
     int MAX_CONTACTS = 64;
     int MAX_RECORDS = 64;
 

@@ -59,4 +59,13 @@ class BaseTest {
         byte[] bytes = new ByteWriter().putVarint(1000).putInt(1).toBytes();
         assertThrows(MalformedException.class, () -> new ByteCursor(bytes).readCount("things", 100_000, 4));
     }
+
+    @Test
+    void aLongMessageKeepsItsCauseAndItsRemedy() {
+        String told = String.valueOf(new MalformedException("cause " + "x".repeat(5_000) + " remedy").getMessage());
+        assertEquals("cause x…x remedy", told.replaceAll("x+", "x"));
+        assertEquals(1_499, told.length());
+        assertEquals("ab…yz", Bounds.abridge("ab\uD83D\uDE00 \uD83D\uDE00yz", 7));
+        assertEquals("as it is", Bounds.abridge("as it is", 8));
+    }
 }

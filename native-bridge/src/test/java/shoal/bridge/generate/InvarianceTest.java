@@ -236,6 +236,11 @@ class InvarianceTest {
             assertTrue(
                     refused.getMessage().startsWith("architecture falcon is not supported; supported are llama"),
                     refused.getMessage());
+            assertTrue(
+                    refused.getMessage()
+                            .endsWith(String.join(", ", Architectures.names())
+                                    + ". The nearest model of these families is hf.co/unsloth/Qwen3.5-4B-GGUF"),
+                    refused.getMessage());
         }
     }
 

@@ -15,6 +15,7 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.reply.ReplyDecoder;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.vision.PictureFeed;
+import shoal.codec.base.Bounds;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
@@ -134,7 +135,8 @@ final class Requests {
                 return;
             }
             if (frame instanceof Frame.AskWaiting) {
-                stream.send(new Frame.Waiting(waitingReason)).onSuccess(_ -> stream.end());
+                stream.send(new Frame.Waiting(Bounds.abridge(waitingReason, Frame.MAX_TEXT_BYTES / 3)))
+                        .onSuccess(_ -> stream.end());
                 return;
             }
             if (frame instanceof Frame.AskPlan wish) {

@@ -19,6 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.StageLostException;
 import shoal.bridge.model.Stage;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -580,8 +581,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     private static String bounded(Throwable failure) {
-        String message = String.valueOf(failure.getMessage());
-        return message.length() > 300 ? message.substring(0, 300) : message;
+        return Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS);
     }
 
     private void handOn(Member member, @Nullable Frame result) {

@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -179,7 +180,7 @@ public final class FrameStream {
 
     /** Sends a last frame that says why, and ends. */
     public void refuse(ErrorCode code, String message) {
-        String bounded = message.length() > 300 ? message.substring(0, 300) : message;
+        String bounded = Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS);
         send(new Frame.Refused(code, bounded)).onComplete(_ -> stream.end());
     }
 

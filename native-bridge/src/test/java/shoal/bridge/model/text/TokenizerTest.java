@@ -2,6 +2,7 @@ package shoal.bridge.model.text;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayOutputStream;
@@ -26,6 +27,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.ModelFile;
+import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
@@ -302,5 +304,12 @@ class TokenizerTest {
             text.append(detokenizer.next(3 + (b & 0xff)));
         }
         assertEquals("🐟", text.toString());
+    }
+
+    @Test
+    void anUnknownWordPatternIsRefusedWithTheWholeList() {
+        String told = String.valueOf(assertThrows(MalformedException.class, () -> PreTokenizer.of("zebra"))
+                .getMessage());
+        assertTrue(told.contains("kimi-k2") && told.endsWith("youtu") && !told.contains("…"), told);
     }
 }
