@@ -112,7 +112,7 @@ public final class Gguf {
         }
         if ("mmproj".equals(kind) || "clip".equals(text("general.architecture"))) {
             throw new MalformedException("this file is a projector for images or sound (mmproj), not a model;"
-                    + " projectors are not supported, name the model itself");
+                    + " name the model itself, which finds a projector beside it");
         }
     }
 

@@ -102,7 +102,7 @@ final class MakeModelCommand implements Callable<Integer> {
         for (Recipe recipe : Recipe.all()) {
             System.out.printf(
                     Locale.ROOT,
-                    "%-18s %-12s %3d layers of %5d, vocabulary %,d%s%n",
+                    "%-19s %-14s %3d layers of %5d, vocabulary %,d%s%n",
                     recipe.name(),
                     recipe.family().architecture(),
                     recipe.layers(),
