@@ -109,6 +109,7 @@ public record KernelSettings(@Nullable String provider, int threads, int deviceL
             throw new IllegalArgumentException("there is no device '" + one.provider() + "'; there are "
                     + Stream.concat(Stream.of("auto", CPU), found).collect(Collectors.joining(", ")));
         }
+        one.deviceIndex(); // A wrong number is named even where the driver is missing.
     }
 
     /** The provider's name alone. */

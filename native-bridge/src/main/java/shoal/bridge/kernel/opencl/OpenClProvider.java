@@ -32,7 +32,8 @@ public final class OpenClProvider implements KernelProvider {
         return switch (OpenCl.find()) {
             case OpenCl.Found.Missing(String reason) ->
                 new Readiness.Missing(
-                        reason, "Install the driver of your GPU, or pocl-opencl-icd to try the kernels on a CPU.");
+                        reason,
+                        "Install ocl-icd-libopencl1 with the driver of your GPU, or with pocl-opencl-icd to try the kernels on a CPU.");
             case OpenCl.Found.Here(OpenCl calls) -> {
                 try {
                     yield found(calls).isEmpty()
