@@ -7,6 +7,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -20,7 +21,7 @@ import shoal.codec.base.LayerRange;
 
 /**
  * A model opened for measuring, as {@code llama-bench} measures: random tokens, a prompt in chunks with the logits behind their
- * last tokens; or tokens one by one, each with its logits.
+ * last tokens; or tokens one by one, each with its logits. The KV cache is F16, the default of both.
  */
 final class Engine implements AutoCloseable {
     private static final long SEED = 11;
@@ -56,7 +57,7 @@ final class Engine implements AutoCloseable {
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
-                new StageSettings(kernels, Math.min(context, config.contextLength())));
+                new StageSettings(kernels, Math.min(context, config.contextLength()), CacheType.F16));
         return new Engine(file, kernels, stage, (System.nanoTime() - started) / 1e9);
     }
 

@@ -42,7 +42,8 @@ public final class EngineCommand extends BenchCommand {
             split = ",",
             paramLabel = "NAME",
             description = "Shapes of random models, from make-model --list, instead of the default set:"
-                    + " SmolLM2-135M-Instruct from the hub, gemma3-1b, qwen3-0.6b, qwen2-0.5b and llama-1b.")
+                    + " SmolLM2-135M-Instruct from the hub, gemma3-1b, qwen3-0.6b, qwen2-0.5b and llama-1b. '"
+                    + RecentShapes.NAME + "' is one shape of each recent family, 20 GB for each type.")
     private List<String> like = new ArrayList<>();
 
     @Option(
@@ -197,7 +198,7 @@ public final class EngineCommand extends BenchCommand {
             Path file = Models.resolve(name);
             entries.add(new Entry(RacedModel.of(String.valueOf(file.getFileName()), file), 0));
         }
-        List<String> shapes = defaultSet ? SHAPES : like;
+        List<String> shapes = defaultSet ? SHAPES : RecentShapes.expand(like);
         for (String shape : shapes) {
             for (String name : types.isEmpty() ? TYPES : types) {
                 FileType type = FileType.of(name);

@@ -24,18 +24,16 @@ final class EngineRace {
     /** What all races of a run share; prompt and generate count tokens. */
     record Settings(List<String> kernels, List<LlamaBench> rivals, int prompt, int generate, int rounds) {}
 
-    /** What is timed, with the aim for quantised weights on native kernels. */
+    /** What is timed. */
     private enum Phase {
-        PROMPT("prompt", 1.5),
-        GENERATION("generation", 1.15),
-        DEEP("generation at depth", 1.15);
+        PROMPT("prompt"),
+        GENERATION("generation"),
+        DEEP("generation at depth");
 
         private final String label;
-        private final double aim;
 
-        Phase(String label, double aim) {
+        Phase(String label) {
             this.label = label;
-            this.aim = aim;
         }
     }
 
@@ -103,7 +101,7 @@ final class EngineRace {
                     try {
                         takeTurn(rival, model, threads, depth, runs);
                     } catch (IOException failure) {
-                        report.rivalFailed(race + ": " + rival.name() + " failed: " + failure.getMessage());
+                        report.rivalFailed(race, race + ": " + rival.name() + " failed: " + failure.getMessage());
                         runs.add(Double.NaN, Double.NaN, Double.NaN);
                     }
                 }
@@ -187,7 +185,7 @@ final class EngineRace {
                     runs.of(phase),
                     others.stream().map(other -> other.of(phase)).toList());
             if (!Double.isNaN(ratio)) {
-                report.ratio(what + phase.label, ratio, fast && model.isQuantised() ? phase.aim : 1.0);
+                report.ratio(what + phase.label, ratio, fast ? model.aim(phase == Phase.PROMPT) : 1.0);
                 if (inHeadline) {
                     ranges.computeIfAbsent(phase, _ -> new DoubleSummaryStatistics())
                             .accept(ratio);

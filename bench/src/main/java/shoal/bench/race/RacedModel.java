@@ -3,28 +3,27 @@ package shoal.bench.race;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import shoal.bridge.make.FileType;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
 
 /**
  * A model file in a race.
  *
- * @param bytesPerToken the weights that one token reads: all but the embedding's other rows and the experts that are not chosen
+ * @param bytesPerToken the weights that one token reads: all but the embeddings' other rows, a draft block and the experts that are not chosen
  * @param fileType the value of {@code general.file_type}, or -1
  */
-record RacedModel(String name, Path file, int contextLength, double bytesPerToken, int fileType) {
+record RacedModel(String name, Path file, String architecture, int contextLength, double bytesPerToken, int fileType) {
     static RacedModel of(String name, Path file) throws IOException {
         try (ModelFile opened = ModelFile.open(file)) {
             Gguf header = opened.header();
             var config = Architectures.config(header);
             double bytes = 0;
-            for (TensorInfo tensor : header.tensors()) {
-                if (tensor.name().equals("token_embd.weight") && header.tensor("output.weight") != null) {
-                    continue;
-                }
+            for (TensorInfo tensor : LayerWeights.passed(header, config.allLayers())) {
                 boolean expert = tensor.name().contains("_exps.");
                 bytes += expert
                         ? (double) tensor.sizeBytes() * config.expertsUsed() / config.experts()
@@ -34,14 +33,23 @@ record RacedModel(String name, Path file, int contextLength, double bytesPerToke
             return new RacedModel(
                     name,
                     file.toAbsolutePath(),
+                    config.architecture(),
                     config.contextLength(),
                     bytes,
                     header.intValue("general.file_type", -1));
         }
     }
 
-    boolean isQuantised() {
-        return !isOneOf(FileType.F32, FileType.F16, FileType.BF16);
+    /** The ratio over the fastest peer that the native kernels are meant to reach. */
+    double aim(boolean prompt) {
+        if (isOneOf(FileType.F32, FileType.F16, FileType.BF16)) {
+            return 1.0;
+        }
+        if (Stream.of(FileType.values())
+                .anyMatch(type -> isOneOf(type) && type.name().startsWith("IQ"))) {
+            return 1.1;
+        }
+        return RecentShapes.haveFamily(architecture) ? 1.3 : prompt ? 1.5 : 1.15;
     }
 
     boolean hasFourBits() {

@@ -22,8 +22,8 @@ public final class Report {
     private final List<Map<String, Object>> rows = new ArrayList<>();
     private final List<Ratio> ratios = new ArrayList<>();
     private final Set<String> notes = new LinkedHashSet<>();
+    private final Set<String> racesWithoutARival = new LinkedHashSet<>();
     private boolean failed;
-    private boolean rivalFailed;
 
     /**
      * Ours over theirs: above 1, we are faster.
@@ -79,7 +79,12 @@ public final class Report {
 
     /** A rival gave no figure. It may have been the fastest, so no aim of this run is called reached. */
     public Report rivalFailed(String sentence) {
-        rivalFailed = true;
+        return rivalFailed("", sentence);
+    }
+
+    /** The same for one race of a run, whose ratios begin with its name. */
+    public Report rivalFailed(String race, String sentence) {
+        racesWithoutARival.add(race);
         return note(sentence);
     }
 
@@ -102,7 +107,7 @@ public final class Report {
         json.put("ratios", ratios);
         json.put("notes", notes);
         json.put("failed", failed);
-        json.put("rivalFailed", rivalFailed);
+        json.put("rivalFailed", !racesWithoutARival.isEmpty());
         return JsonMapper.shared().writeValueAsString(json);
     }
 
@@ -125,7 +130,7 @@ public final class Report {
             text.append(String.format(Locale.ROOT, "%-" + width + "s %6.2f ×", ratio.what(), ratio.value()));
             Double target = ratio.target();
             if (target != null) {
-                text.append(String.format(Locale.ROOT, "  (aim %.2f: %s)", target, verdict(ratio.value(), target)));
+                text.append(String.format(Locale.ROOT, "  (aim %.2f: %s)", target, verdict(ratio, target)));
             }
             text.append("\n");
         }
@@ -135,11 +140,11 @@ public final class Report {
         return text.toString();
     }
 
-    private String verdict(double value, double target) {
-        if (!(value >= target)) {
+    private String verdict(Ratio ratio, double target) {
+        if (!(ratio.value() >= target)) {
             return "not reached";
         }
-        return rivalFailed ? "undecided, a rival failed" : "reached";
+        return racesWithoutARival.stream().anyMatch(ratio.what()::startsWith) ? "undecided, a rival failed" : "reached";
     }
 
     private String table() {

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
@@ -16,6 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
+import shoal.bridge.make.FileType;
+import shoal.bridge.model.ModelFile;
+import shoal.codec.gguf.TensorInfo;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -122,6 +126,48 @@ class EngineCommandTest {
         assertTrue(report.toText().contains(": reached"));
         String text = report.rivalFailed("one crashed").toText();
         assertTrue(!text.contains(": reached") && text.contains("undecided") && text.contains("not reached"), text);
+    }
+
+    @Test
+    void aRivalThatCannotLoadOneModelLeavesTheOtherRacesDecided() {
+        List<String> lines = new Report("engine", Machine.described())
+                .ratio("lfm2: prompt", 2, 1.3)
+                .ratio("qwen35: prompt", 2, 1.3)
+                .rivalFailed("lfm2", "ik failed")
+                .toText()
+                .lines()
+                .filter(line -> line.contains("(aim"))
+                .toList();
+        assertTrue(lines.get(0).contains("undecided") && lines.get(1).contains(": reached"), lines::toString);
+    }
+
+    @Test
+    void aimsGoByFamilyAndType() throws IOException {
+        var aims = new ArrayList<Double>();
+        for (RacedModel model : List.of(
+                raced("llama-tiny", FileType.Q8_0),
+                raced("qwen35-tiny", FileType.Q8_0),
+                raced("llama-tiny", FileType.IQ2_XS))) {
+            aims.addAll(List.of(model.aim(true), model.aim(false)));
+        }
+        assertEquals(List.of(1.5, 1.15, 1.3, 1.3, 1.1, 1.1), aims);
+    }
+
+    @Test
+    void aTokenReadsOneRowOfGemmasTableForEachLayer() throws IOException {
+        RacedModel model = raced("gemma4-tiny", FileType.Q8_0);
+        try (ModelFile file = ModelFile.open(model.file())) {
+            assertEquals(
+                    file.header().tensors().stream()
+                            .filter(tensor -> !tensor.name().startsWith("per_layer_"))
+                            .mapToLong(TensorInfo::sizeBytes)
+                            .sum(),
+                    model.bytesPerToken());
+        }
+    }
+
+    private RacedModel raced(String shape, FileType type) throws IOException {
+        return RacedModel.of(shape, RandomModels.get(folder, shape, type, _ -> {}));
     }
 
     @Test
