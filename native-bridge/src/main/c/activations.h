@@ -3,8 +3,8 @@
  *
  * Few tokens (below PANEL_TOKENS) are multiplied row by row. Per token: levels, one byte a column; the same in another order; then
  * arrays with an entry per block of 32: scale, sum of the levels, of those of the first half, of those of the second half. Columns
- * are padded with zeros to GROUP_COLUMNS. The other order: per 16 blocks four quads, 0 2 4 6, 1 3 5 7, 8 10 12 14, 9 11 13 15; of each its blocks' first
- * halves, then their second halves.
+ * are padded to GROUP_COLUMNS with zeros, or with the row itself (repeats). The other order: per 16 blocks four quads, 0 2 4 6, 1 3 5 7,
+ * 8 10 12 14, 9 11 13 15; of each its blocks' first halves, then their second halves.
  *
  * Many tokens are multiplied with panels of rows. They lie in tiles of at most TILE tokens (tile_at): per tile, blocks in the order of
  * walk_starts; per block and token one struct cell. After all cells follows a struct halves or split_cell for each of them.
@@ -50,6 +50,9 @@ struct split_cell {
 };
 
 static inline int padded(int columns) { return (columns + GROUP_COLUMNS - 1) / GROUP_COLUMNS * GROUP_COLUMNS; }
+
+/* How often a token's levels stand in their padded row. Latent attention has matrices of 128 columns, and Gemma 4 of 256. */
+static inline int repeats(int columns) { return columns == GROUP_COLUMNS / 4 || columns == GROUP_COLUMNS / 2 ? GROUP_COLUMNS / columns : 1; }
 
 /* Bytes of a token in the layout for few tokens: two bytes a column, and 4 numbers per 32. */
 static inline size_t token_bytes(int columns) { return 2 * (size_t)padded(columns) + 4 * sizeof(float) * (padded(columns) / BLOCK); }

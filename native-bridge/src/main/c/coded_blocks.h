@@ -10,6 +10,8 @@
 #include "blocks.h"
 #include "shoal.h"
 
+#define CODED_COLUMNS 256
+
 /* A block with its bit fields taken apart. Lane i of each register belongs to part i. */
 struct coded {
     __m256i flags; /* a byte for each group: its sign bits, or in IQ1 what its entry's values are raised by (0 or 2) */

@@ -97,7 +97,7 @@ INLINE void multiply_floats_tile(int type, int rows, int count, const uint8_t *w
     for (int c = 0; c < whole; c += 16) {
 #pragma GCC unroll 4
         for (int r = 0; r < rows; r++) {
-            _mm_prefetch((const char *)w + r * apart + (size_t)c * size + 1024, _MM_HINT_T0);
+            ask(w + r * apart + (size_t)c * size);
         }
         add_columns(type, rows, count, w + (size_t)c * size, apart, x + c, columns, lanes);
     }

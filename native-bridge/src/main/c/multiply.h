@@ -10,7 +10,14 @@
 
 /* These build on the headers above. */
 #include "cached_rows.h"
-#include "coded_products.h"
+#include "coded_panels.h"
+#include "coded_rows_256.h"
+#ifdef __AVX512F__
+#include "coded_rows_512.h"
+#define CODED_ROWS(T, ...) (is_iq1(T) ? multiply_coded_rows(T, __VA_ARGS__) : multiply_permuted_rows(T, __VA_ARGS__))
+#else
+#define CODED_ROWS multiply_coded_rows
+#endif
 
 static void pack(const float *x, int width, int tokens, int from, int to, int powers, void *packed) {
     if (tokens < PANEL_TOKENS) {
@@ -83,10 +90,10 @@ PANELS_OF(IQ3_S) PANELS_OF(IQ3_XXS) PANELS_OF(IQ2_XS) PANELS_OF(IQ2_XXS) PANELS_
             return;                                                                                                                \
         }                                                                                                                          \
         _Pragma("GCC unroll 1") for (; tokens >= 2; tokens -= 2, x += 2 * token_bytes(columns), out += 2 * (size_t)stride) {       \
-            multiply_coded_rows(T, 2, w, rows, columns, x, out, stride, scratch);                                                  \
+            CODED_ROWS(T, 2, w, rows, columns, x, out, stride, scratch);                                                           \
         }                                                                                                                          \
         if (tokens == 1) {                                                                                                         \
-            multiply_coded_rows(T, 1, w, rows, columns, x, out, stride, scratch);                                                  \
+            CODED_ROWS(T, 1, w, rows, columns, x, out, stride, scratch);                                                           \
         }                                                                                                                          \
     }
 

@@ -50,6 +50,9 @@ static void pack_rows(const float *x, int width, int from, int to, int powers, u
             int8_t *here = levels + b * BLOCK, *quad = quads + b / LANES * GROUP_COLUMNS + quad_place(b % LANES);
             if (b < blocks) {
                 scales[b] = quantise_block(x + (size_t)t * width + b * BLOCK, here, powers);
+            } else if (repeats(width) > 1) {
+                memcpy(here, here - width, BLOCK);
+                scales[b] = scales[b - blocks];
             } else {
                 memset(here, 0, BLOCK);
                 scales[b] = 0;

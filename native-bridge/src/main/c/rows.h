@@ -2,18 +2,15 @@
 #include "activations.h"
 #include "blocks.h"
 
-/* Rows that are read at once, each from a part of the matrix of its own, and how far ahead: measured, see docs/adr/0014 and 0033. */
+/* Rows that are read at once, each from a part of the matrix of its own; see docs/adr/0014. */
 #define STREAMS 4
 #ifdef __AVX512F__
-enum { GROUP_BLOCKS = 16, AHEAD = 2048 };
+enum { GROUP_BLOCKS = 16 };
 #define EACH_STREAM _Pragma("GCC unroll 4")
 #else
-enum { GROUP_BLOCKS = 8, AHEAD = 768 };
+enum { GROUP_BLOCKS = 8 };
 #define EACH_STREAM _Pragma("GCC unroll 1")
 #endif
-
-/* Asks for memory that is needed soon. */
-INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T0); }
 
 /* Levels are multiplied as 2^this above their value; -1 where they are multiplied as they are. */
 INLINE int bias_shift(int type) {
@@ -26,11 +23,27 @@ INLINE int bias_shift(int type) {
 #include "row_group_256.h"
 #endif
 
+/* Stores the results of so many rows that lay side by side in a group. */
+INLINE void store_results(int abreast, f16s lanes, float *out) {
+#ifdef __AVX512F__
+    if (abreast > 1) {
+        __m512 v = _mm512_add_ps(lanes.v, _mm512_setzero_ps()); /* A row of its own would add empty lanes, which turns -0 into 0. */
+        v = abreast == 2 ? _mm512_add_ps(v, _mm512_shuffle_f32x4(v, v, 0xb1)) : v;
+        v = _mm512_add_ps(v, _mm512_permute_ps(v, 0x4e));
+        v = _mm512_add_ps(v, _mm512_permute_ps(v, 0xb1));
+        f_store_some(out, (f16s){_mm512_maskz_compress_ps(abreast == 2 ? 0x0101 : 0x1111, v)}, abreast);
+        return;
+    }
+#endif
+    (void)abreast;
+    *out = f_tree(lanes);
+}
+
 /*
  * STREAMS rows, apart bytes from one to the next, times count tokens; the results lie apart_out numbers from each other. A row's last group
  * reads on into the next row and leaves those lanes out, since a copy would cost a short row half of its time. Nothing is read from end on.
  */
-INLINE void row_streams(int type, int count, const uint8_t *w, size_t apart, const uint8_t *end, int columns,
+INLINE void row_streams(int type, int count, const uint8_t *w, size_t apart, const uint8_t *end, int columns, int abreast,
                         const uint8_t *x, float *out, int apart_out, int out_stride) {
     int blocks = columns / BLOCK, rest = (unsigned)blocks % GROUP_BLOCKS;
     int group_bytes = GROUP_BLOCKS / type_parts(type) * type_bytes(type);
@@ -65,12 +78,16 @@ INLINE void row_streams(int type, int count, const uint8_t *w, size_t apart, con
 #pragma GCC unroll 4
     for (int s = 0; s < STREAMS; s++) {
         for (int t = 0; t < count; t++) {
-            out[(size_t)t * out_stride + s * apart_out] = f_tree(lanes[s][t]);
+            store_results(abreast, lanes[s][t], out + (size_t)t * out_stride + s * apart_out);
         }
     }
 }
 
 INLINE void multiply_rows(int type, int count, const uint8_t *w, int rows, int columns, const uint8_t *x, float *out, int out_stride) {
+    /* Two or four short rows fill a group, as if they were one long row. */
+    int abreast = GROUP_BLOCKS == LANES && rows % repeats(columns) == 0 ? repeats(columns) : 1;
+    rows /= abreast;
+    columns *= abreast;
     size_t row_bytes = (size_t)(columns / BLOCK / type_parts(type)) * type_bytes(type);
     int part = rows / STREAMS;
     for (int line = -AHEAD; line < 0 && part > 0; line += 64) { /* what the rows themselves would ask for too late */
@@ -81,6 +98,7 @@ INLINE void multiply_rows(int type, int count, const uint8_t *w, int rows, int c
     /* All streams take the same row where fewer are left than streams: that is rare, and saves a second copy of this code. */
     for (int i = 0; i < part + rows % STREAMS; i++) {
         int apart = i < part ? part : 0, r = i < part ? i : i + (STREAMS - 1) * part;
-        row_streams(type, count, w + r * row_bytes, apart * row_bytes, w + rows * row_bytes, columns, x, out + r, apart, out_stride);
+        row_streams(type, count, w + r * row_bytes, apart * row_bytes, w + rows * row_bytes, columns, abreast, x, out + r * abreast,
+            apart * abreast, out_stride);
     }
 }

@@ -111,6 +111,11 @@ extern __attribute__((visibility("hidden"))) struct codebooks {
     uint8_t iq1[2048 * 8], iq2_xxs[256 * 8], iq2_xs[512 * 8], iq2_s[1024 * 8], iq3_xxs[256 * 4], iq3_s[512 * 4];
 } shoal_codebooks;
 
+/* The same entries in 16 bits each, as kernels/codebooks.h has them. */
+extern __attribute__((visibility("hidden"))) const struct codebook_entries {
+    uint16_t iq1[2048], iq2_xxs[256], iq2_xs[512], iq2_s[1024], iq3_xxs[256], iq3_s[512];
+} shoal_codebook_entries;
+
 /* One level's functions. */
 struct level {
     void (*pack)(const float *x, int width, int tokens, int from, int to, int powers, void *packed);

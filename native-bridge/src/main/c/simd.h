@@ -15,6 +15,18 @@
 
 #define INLINE static inline __attribute__((always_inline))
 
+/*
+ * Prefetches weights that a stream reaches in AHEAD bytes. On x86 they go to the second cache, since streams are a third
+ * faster that way (docs/adr/0038).
+ */
+#ifdef __aarch64__
+enum { AHEAD = 768 };
+INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T0); }
+#else
+enum { AHEAD = 2048 };
+INLINE void ask(const uint8_t *p) { _mm_prefetch((const char *)p + AHEAD, _MM_HINT_T1); }
+#endif
+
 /* Lane i += i + 4, then + 2, + 1. */
 INLINE float tree_of_eight(__m256 b) {
     __m128 c = _mm_add_ps(_mm256_castps256_ps128(b), _mm256_extractf128_ps(b, 1));
@@ -112,6 +124,27 @@ INLINE void columns_of_rows(const uint8_t *const rows[16], size_t at, i16s out[4
 
 /* Lane i += i + 8, then + 4, + 2, + 1. */
 INLINE float f_tree(f16s a) { return tree_of_eight(_mm256_add_ps(_mm512_castps512_ps256(a.v), _mm512_extractf32x8_ps(a.v, 1))); }
+
+/* Lane i = f_tree(a[i]). Each step adds the two halves of two registers, and leaves both results in one. */
+INLINE f16s f_trees(const f16s a[16]) {
+    __m512 eights[8], fours[4], twos[2];
+#pragma GCC unroll 8
+    for (int i = 0; i < 8; i++) {
+        __m512 x = a[i % 2 * 8 + i / 2].v, y = a[i % 2 * 8 + i / 2 + 4].v;
+        eights[i] = _mm512_add_ps(_mm512_shuffle_f32x4(x, y, 0x44), _mm512_shuffle_f32x4(x, y, 0xee));
+    }
+#pragma GCC unroll 4
+    for (int i = 0; i < 4; i++) {
+        __m512 x = eights[2 * i], y = eights[2 * i + 1];
+        fours[i] = _mm512_add_ps(_mm512_shuffle_f32x4(x, y, 0x88), _mm512_shuffle_f32x4(x, y, 0xdd));
+    }
+#pragma GCC unroll 2
+    for (int i = 0; i < 2; i++) {
+        __m512 x = fours[2 * i], y = fours[2 * i + 1];
+        twos[i] = _mm512_add_ps(_mm512_shuffle_ps(x, y, 0x44), _mm512_shuffle_ps(x, y, 0xee));
+    }
+    return (f16s){_mm512_add_ps(_mm512_shuffle_ps(twos[0], twos[1], 0x88), _mm512_shuffle_ps(twos[0], twos[1], 0xdd))};
+}
 
 #else
 

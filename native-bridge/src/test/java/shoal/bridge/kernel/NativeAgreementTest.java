@@ -92,7 +92,7 @@ class NativeAgreementTest {
         int[] widths = block == 256
                 ? new int[] {256, 512, 768, 1280}
                 : block > 1
-                        ? new int[] {32, 64, 160, 480, 512, 544, 896, 1056}
+                        ? new int[] {32, 64, 128, 160, 256, 480, 512, 544, 896, 1056}
                         : new int[] {1, 15, 16, 17, 33, 100, 259};
         for (int columns : widths) {
             for (int rows : coded ? new int[] {1, 35} : new int[] {1, 4, 16, 17, 35}) {

@@ -56,7 +56,7 @@ final class HybridCheck {
 
     private static int rows(
             HostOperations operations, float[] values, int size, int count, boolean halves, Arena arena) {
-        int heads = 9;
+        int heads = 11; // The kernels take eight, four, two or one at a time.
         MemorySegment page = arena.allocateFrom(ValueLayout.JAVA_FLOAT, Arrays.copyOf(values, 2 * count + size + 1));
         for (int i = 0; halves && i < 2 * count + size + 1; i++) {
             page.setAtIndex(ValueLayout.JAVA_SHORT, i, Float.floatToFloat16(values[i]));

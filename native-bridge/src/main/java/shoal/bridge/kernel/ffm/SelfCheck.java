@@ -39,7 +39,7 @@ final class SelfCheck {
     private static final int MOST_COLUMNS = 768;
     private static final int ELEMENTS = 39;
     private static final int ELEMENTS_ANSWER = 0x1f43_7c4b;
-    private static final int HYBRID_ANSWER = 0x5b31_5f27;
+    private static final int HYBRID_ANSWER = 0x7c5c_267e;
 
     private final HostOperations operations;
     private final ComputePool pool;
