@@ -1,6 +1,5 @@
 package shoal.bridge.kernel.host;
 
-import java.util.Arrays;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -76,7 +75,7 @@ final class RowAttention {
                 out[t * wanted + i] = i;
             }
             if (blocks > wanted) {
-                keepBest(scoreBlocks(op, rows.sequence(t), t, blocks), wanted, out, t * wanted);
+                BestScores.select(scoreBlocks(op, rows.sequence(t), t, blocks), wanted, out, t * wanted);
             }
         });
     }
@@ -98,22 +97,6 @@ final class RowAttention {
             }
         }
         return scores;
-    }
-
-    private static void keepBest(float[] scores, int wanted, float[] out, int at) {
-        float[] sorted = scores.clone();
-        Arrays.sort(sorted);
-        float least = sorted[sorted.length - wanted];
-        int ties = 0;
-        for (int i = sorted.length - wanted; i < sorted.length && Float.compare(sorted[i], least) == 0; i++) {
-            ties++;
-        }
-        for (int block = scores.length - 1, next = at + wanted; block >= 0; block--) {
-            int order = Float.compare(scores[block], least);
-            if (order > 0 || (order == 0 && ties-- > 0)) {
-                out[--next] = block;
-            }
-        }
     }
 
     void attend(CacheOp.AttendRows op, BatchRows rows) {
