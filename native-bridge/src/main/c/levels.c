@@ -35,6 +35,15 @@ int32_t shoal_version(void) { return SHOAL_VERSION; }
 #if defined(__x86_64__)
 #include <cpuid.h>
 
+int shoal_is_zen4;
+
+/* Zen 3 has the same family, 0x19, but no AVX-512. */
+static __attribute__((constructor)) void look_for_zen4(void) {
+    uint32_t a, b, c, d;
+    shoal_is_zen4 = __get_cpuid(0, &a, &b, &c, &d) && b == signature_AMD_ebx && __get_cpuid(1, &a, &b, &c, &d)
+        && (a >> 8 & 15) + (a >> 20 & 255) == 0x19;
+}
+
 /* Whether the system keeps the registers of that state (XCR0) over a task switch. */
 static int system_keeps(uint32_t state) {
     uint32_t a, b, c, d;

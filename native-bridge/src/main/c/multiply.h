@@ -30,7 +30,7 @@ static void pack(const float *x, int width, int tokens, int from, int to, int po
 /* Small functions, one per type, so that the compiler sees the type as a constant and none of them grows too large. */
 #define ROWS_OF(T, N)                                                                                                              \
     static __attribute__((noinline)) void rows_##T##_##N(const uint8_t *w, int rows, int columns, const uint8_t *x, float *out, int stride) { \
-        multiply_rows(T, N, w, rows, columns, x, out, stride);                                                                     \
+        multiply_rows(T, N, STREAMS, w, rows, columns, x, out, stride);                                                            \
     }
 #define WHILE_ROWS_OF(T, N)                                                                                                        \
     for (; tokens >= N; tokens -= N, of_token += N * token_bytes(columns), out += N * (size_t)stride) {                            \
@@ -101,6 +101,12 @@ CODED_TYPES(OF_CODED_TYPE)
 
 static int multiply(int type, const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int out_stride,
                     uint8_t *scratch) {
+#ifdef __AVX512F__
+    if (type == Q8_0 && tokens == 1 && shoal_is_zen4) { /* docs/adr/0038 */
+        multiply_rows(Q8_0, 1, 1, w, rows, columns, x, out, out_stride);
+        return 0;
+    }
+#endif
     switch (type) {
         case F32: multiply_floats(F32, w, rows, columns, x, tokens, out, out_stride); return 0;
         case F16: multiply_floats(F16, w, rows, columns, x, tokens, out, out_stride); return 0;

@@ -207,7 +207,8 @@ INLINE void eight_blocks(int type, int count, int blocks, int wanted, const uint
 }
 
 /* Adds 8 blocks of a row, from p on, times blocks b.. of count tokens to their lanes. Only the first `wanted` blocks count. */
-INLINE void row_group(int type, int count, int wanted, const uint8_t *p, const uint8_t *x, int b, int columns, f16s lanes[]) {
+INLINE void row_group(int type, int count, int wanted, int asks, const uint8_t *p, const uint8_t *x, int b, int columns, f16s lanes[]) {
+    (void)asks; /* These kernels always read several streams. */
     if (wanted > 4) {
         eight_blocks(type, count, 8, wanted, p, x, b, columns, lanes);
     } else {

@@ -36,7 +36,8 @@ INLINE __m512i words_of_four(__m512i a, __m512i b, int first) {
 /* (a & mask) | (b & ~mask) */
 INLINE __m512i bits_from(__m512i mask, __m512i a, __m512i b) { return _mm512_ternarylogic_epi32(mask, a, b, 0xca); }
 
-INLINE struct levels levels_of(int type, const uint8_t *p) {
+/* asks: whether it prefetches each line; only Q8_0 can do without. */
+INLINE struct levels levels_of(int type, int asks, const uint8_t *p) {
     struct levels q;
     __m512i fifteen = _mm512_set1_epi8(15);
     int bytes = type_bytes(type), parts = type_parts(type);
@@ -110,9 +111,9 @@ INLINE struct levels levels_of(int type, const uint8_t *p) {
 #pragma GCC unroll 8
     for (int i = 0; i < 8; i++) {
         int a = 2 * i, b = 2 * i + 1;
-        if (type == Q8_0 || type == Q2_K) { /* others lose more by the compiler's tied hands than they gain */
+        if ((type == Q8_0 && asks) || type == Q2_K) { /* others lose more by the compiler's tied hands than they gain */
             ask_between(p + a * bytes / parts);
-        } else {
+        } else if (type != Q8_0) {
             ask(p + a * bytes / parts);
         }
         q.v[i] = _mm512_inserti64x4(_mm512_castsi256_si512(levels_at(type, p + a / parts * bytes, a % parts)),
@@ -258,8 +259,8 @@ INLINE struct scales scales_at(int type, const uint8_t *p) {
 }
 
 /* Adds 16 blocks of a row, from p on, times blocks b.. of count tokens to their lanes. Only the first `wanted` blocks count. */
-INLINE void row_group(int type, int count, int wanted, const uint8_t *p, const uint8_t *x, int b, int columns, f16s lanes[]) {
-    struct levels q = levels_of(type, p);
+INLINE void row_group(int type, int count, int wanted, int asks, const uint8_t *p, const uint8_t *x, int b, int columns, f16s lanes[]) {
+    struct levels q = levels_of(type, asks, p);
     struct scales s = scales_at(type, p);
     int all = padded(columns) / BLOCK;
     int bias = bias_shift(type);

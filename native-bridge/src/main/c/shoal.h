@@ -116,6 +116,9 @@ extern __attribute__((visibility("hidden"))) const struct codebook_entries {
     uint16_t iq1[2048], iq2_xxs[256], iq2_xs[512], iq2_s[1024], iq3_xxs[256], iq3_s[512];
 } shoal_codebook_entries;
 
+/* Whether a CPU with AVX-512 is AMD's Zen 4. It is set when the library is loaded. */
+extern __attribute__((visibility("hidden"))) int shoal_is_zen4;
+
 /* One level's functions. */
 struct level {
     void (*pack)(const float *x, int width, int tokens, int from, int to, int powers, void *packed);
