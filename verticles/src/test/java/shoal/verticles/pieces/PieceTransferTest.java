@@ -124,7 +124,8 @@ class PieceTransferTest {
         Peer again = peer("node", Role.NODE);
         Local.FileFetched fetched = await(again.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact()));
         long local = fetched.bytesBySource().get(Local.Source.LOCAL);
-        assertTrue(local >= 5L * PIECE, "only " + local + " bytes were kept");
+        // Pieces come in any order, so the short last one may be among the five.
+        assertTrue(local >= 4L * PIECE + bytes.length % PIECE, "only " + local + " bytes were kept");
         assertEquals(bytes.length - local, fetched.bytesBySource().get(Local.Source.PEERS));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
