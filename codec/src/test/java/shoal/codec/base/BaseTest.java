@@ -64,7 +64,12 @@ class BaseTest {
     void aLongMessageKeepsItsCauseAndItsRemedy() {
         String told = String.valueOf(new MalformedException("cause " + "x".repeat(5_000) + " remedy").getMessage());
         assertEquals("cause x…x remedy", told.replaceAll("x+", "x"));
-        assertEquals(1_499, told.length());
+        assertEquals(499, told.length());
+        var listed = MalformedException.listing("x".repeat(900), "y".repeat(900));
+        assertEquals(
+                6 + 499 + 900,
+                String.valueOf(new MalformedException("file: " + listed.getMessage(), listed).getMessage())
+                        .length());
         assertEquals("ab…yz", Bounds.abridge("ab\uD83D\uDE00 \uD83D\uDE00yz", 7));
         assertEquals("as it is", Bounds.abridge("as it is", 8));
     }

@@ -265,6 +265,7 @@ class HostileGgufTest {
         byte[] file = oneTensor(0, name, 0, 0, 1);
         var refused = assertThrows(MalformedException.class, () -> GgufReader.read(MemorySegment.ofArray(file)));
         assertTrue(String.valueOf(refused.getMessage()).startsWith("tensor a??[2J?bxxx"), refused.getMessage());
+        assertTrue(String.valueOf(refused.getMessage()).length() < 600);
         Gguf gguf =
                 GgufReader.read(MemorySegment.ofArray(oneKey(raw -> raw.u32(8).text("long text".repeat(100)))));
         SplitTest.refused("metadata key k is text, expected an integer", () -> gguf.requiredInt("k"));

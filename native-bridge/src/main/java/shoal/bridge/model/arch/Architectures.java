@@ -87,8 +87,9 @@ public final class Architectures {
                 return architecture;
             }
         }
-        throw new MalformedException("architecture " + name + " is not supported; supported are "
-                + String.join(", ", names()) + ". " + NearestModel.advice(name));
+        throw MalformedException.listing(
+                "architecture " + name + " is not supported; supported are ",
+                String.join(", ", names()) + ". " + NearestModel.advice(name));
     }
 
     /** The model's measures; a vocabulary file will do. */

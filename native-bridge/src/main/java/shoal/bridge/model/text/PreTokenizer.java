@@ -225,8 +225,9 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
     static PreTokenizer of(String name) {
         PreTokenizer found = BY_NAME.get(name);
         if (found == null) {
-            throw new MalformedException("pre-tokenizer " + name
-                    + " (tokenizer.ggml.pre) is not supported; supported are " + String.join(", ", BY_NAME.keySet()));
+            throw MalformedException.listing(
+                    "pre-tokenizer " + name + " (tokenizer.ggml.pre) is not supported; supported are ",
+                    String.join(", ", BY_NAME.keySet()));
         }
         return found;
     }
