@@ -45,7 +45,7 @@ final class RecentFamiliesIT {
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
     private static final int LINES_BEFORE_A_LOSS = 3 * STREAMS * 400;
 
-    /** With the profiles' F16 cache, one of its answers leaves the reference here, in one process too. F32 keeps to it. */
+    /** With the profiles' F16 cache, its fourth answer leaves the reference here, in one process too. F32 keeps to it. */
     private static final int DEEPSEEK4_TOKENS = 15;
 
     @TempDir
@@ -124,7 +124,10 @@ final class RecentFamiliesIT {
                     List<Integer> expected = prompt.at("/exact/greedy")
                             .valueStream()
                             .map(JsonNode::asInt)
-                            .limit(name.equals("deepseek4") ? DEEPSEEK4_TOKENS : Long.MAX_VALUE)
+                            .limit(
+                                    name.equals("deepseek4") && prompt == model.at("/prompts/3")
+                                            ? DEEPSEEK4_TOKENS
+                                            : Long.MAX_VALUE)
                             .toList();
                     var wish = new Frame.Generate(
                             prompt.path("prompt").asString(), Math.max(1, expected.size()), Sampling.GREEDY);
