@@ -18,7 +18,9 @@ lane() {
     nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
     report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
     [ $verdict = passed ] || report=$(tail -n 300 "$logs/$name.log")
+    until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done # Lanes that end together would mix their lines.
     printf '%s%s %s in %d s (target/suite/%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$name"
+    rmdir "$logs/printing"
     [ $verdict = passed ]
   ) </dev/null &
   set +m
@@ -58,8 +60,10 @@ run_suite() { # MAVEN_OPTION…
   echo "First: format, compilation, static analysis and the house rules."
   lane format 5 spotless:check
   lane rules 0 -Pchecks -Dspotless.check.skip -Dmaven.antrun.skip -Dtest=$house_tests test
-  sh native-bridge/src/main/c/build.sh native-bridge/target/{classes/native,c} # Maven would compile nothing else meanwhile.
+  # Maven would compile nothing else meanwhile. What the compiler says waits for the lanes' reports.
+  sh native-bridge/src/main/c/build.sh native-bridge/target/{classes/native,c} >"$logs/c.log" 2>&1
   await_lanes || exit
+  cat "$logs/c.log"
   lane jars 0 -Dmaven.main.skip -Dmaven.test.skip package
   await_lanes || exit
 
