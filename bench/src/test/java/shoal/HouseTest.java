@@ -156,6 +156,11 @@ class HouseTest {
                 "codec.gguf",
                 "codec.metainfo");
         may("verticles.path", "codec.base");
+        may("verticles.peer", "verticles.identity", "codec.base", "codec.wire");
+        for (String user :
+                List.of("verticles.quic", "verticles.launcher", "verticles.client", "verticles.cli", "bench.race")) {
+            may(user, "verticles.peer");
+        }
         may("verticles.quic", "bridge.library", "verticles.identity", "codec.base", "codec.wire");
 
         // The verticles: shared rooms, logic, and never one another.
@@ -166,7 +171,7 @@ class HouseTest {
                     "verticles.store",
                     "verticles.bus",
                     "verticles.driver",
-                    "verticles.quic",
+                    "verticles.peer",
                     "codec.base",
                     "codec.wire");
         }
@@ -218,7 +223,7 @@ class HouseTest {
         may("verticles.cli", "bridge.model.text.reply");
         // The HTTP server: three shared layers, and one package for each vendor, which knows no other.
         may("verticles.api.http", "verticles.bus", "verticles.config", "codec.base");
-        may("verticles.api.routing", "verticles.api.http", "verticles.bus", "verticles.config", "verticles.quic");
+        may("verticles.api.routing", "verticles.api.http", "verticles.bus", "verticles.config", "verticles.peer");
         may("verticles.api.routing", "codec.base", "codec.dht", "codec.wire");
         may("verticles.api.generation", "verticles.api.http", "verticles.api.routing", "verticles.bus");
         may(
@@ -367,7 +372,8 @@ class HouseTest {
                                 .toList()),
                 new Rule("text does not depend on the default locale", HouseTest::defaultLocaleCalls),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
-                alone("Netty", under("io.netty"), "verticles.quic"),
+                alone("Netty", under("io.netty").and(under("io.netty.buffer").negate()), "verticles.quic"),
+                alone("Netty's buffers", under("io.netty.buffer"), "verticles.quic", "verticles.peer"),
                 alone(
                         "Vert.x QUIC and its inner classes",
                         name -> name.startsWith("io.vertx.core.net.Quic")

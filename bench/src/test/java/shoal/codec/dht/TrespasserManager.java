@@ -11,6 +11,7 @@ public final class TrespasserManager {
     CommandBus crossing;
     org.bouncycastle.cert.X509CertificateHolder certificate;
     io.netty.buffer.ByteBuf netty;
+    io.netty.channel.Channel channel;
     io.vertx.core.net.QuicClient quic;
     com.hazelcast.config.Config hazelcast;
     jdk.incubator.vector.FloatVector vector;

@@ -2,12 +2,17 @@ package shoal.codec.base;
 
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
-/** Where QUIC is spoken: a host name or an IPv4 or IPv6 address (without brackets), and a UDP port. */
+/**
+ * Where QUIC is spoken: a host name or an IPv4 or IPv6 address (without brackets), and a UDP port. A node id in place of the host
+ * {@link #peer names a peer} wherever it is; no host is called so, since a label has at most 63 characters.
+ */
 public record Endpoint(String host, int port) {
     /** The longest host name (RFC 1035, section 2.3.4); longer than any address. */
     public static final int MAX_HOST_BYTES = 253;
 
+    private static final Pattern NODE_ID = Pattern.compile("[0-9a-f]{64}");
     private static final Pattern MULTIADDR =
             Pattern.compile("/(ip4|ip6|dns|dns4|dns6)/([^/]+)/(tcp|udp)/(\\d{1,5})(/quic|/quic-v1)?(/p2p/[^/]+)?/?");
 
@@ -47,6 +52,15 @@ public record Endpoint(String host, int port) {
         }
         throw new MalformedException(
                 "'" + text + "' is no address; allowed are host:port, [v6]:port and /ip4/1.2.3.4/udp/port");
+    }
+
+    public static Endpoint of(NodeId peer) {
+        return new Endpoint(peer.toHex(), 0);
+    }
+
+    /** The peer that this names in place of an address, or null. */
+    public @Nullable NodeId peer() {
+        return NODE_ID.matcher(host).matches() ? NodeId.parse(host) : null;
     }
 
     private static boolean isHostCharacter(int c) {

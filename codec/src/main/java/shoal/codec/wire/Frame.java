@@ -58,8 +58,18 @@ public sealed interface Frame {
      * @param endpoints where it takes connections, none if it doesn't
      * @param secretProof HMAC-SHA256 of the cluster's secret over both node ids; {@link Hash256#ZERO} without a secret
      */
-    record Hello(String software, Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof)
+    record Hello(
+            String software,
+            Role role,
+            String cluster,
+            List<Endpoint> endpoints,
+            Hash256 secretProof,
+            Introduction introduction)
             implements Frame {
+        public Hello(String software, Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof) {
+            this(software, role, cluster, endpoints, secretProof, Introduction.NONE);
+        }
+
         public Hello {
             requireText("software", software, MAX_TEXT_BYTES);
             requireText("cluster", cluster, MAX_TEXT_BYTES);
@@ -87,9 +97,21 @@ public sealed interface Frame {
             List<Endpoint> endpoints,
             Endpoint observed,
             List<Endpoint> busMembers,
-            Hash256 secretProof)
+            Hash256 secretProof,
+            Introduction introduction)
             implements Frame {
         public static final int MAX_BUS_MEMBERS = 32;
+
+        public Welcome(
+                String software,
+                Role role,
+                String cluster,
+                List<Endpoint> endpoints,
+                Endpoint observed,
+                List<Endpoint> busMembers,
+                Hash256 secretProof) {
+            this(software, role, cluster, endpoints, observed, busMembers, secretProof, Introduction.NONE);
+        }
 
         public Welcome {
             requireText("software", software, MAX_TEXT_BYTES);

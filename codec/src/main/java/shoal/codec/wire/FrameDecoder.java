@@ -28,13 +28,14 @@ public final class FrameDecoder {
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
     private final StreamKind kind;
+    private final Protocol protocol;
     private final byte[] head = new byte[MAX_HEAD_BYTES];
     private int headSize;
     private @Nullable FrameType type;
     private final IntFunction<ByteBuffer> bulk;
     private ByteBuffer payload = NOTHING;
 
-    /** Reads frames behind the stream's kind, which the caller has read. */
+    /** Reads frames of {@link Protocol#V1} behind the stream's kind, which the caller has read. */
     public FrameDecoder(StreamKind kind) {
         this(kind, ByteBuffer::allocate);
     }
@@ -46,7 +47,13 @@ public final class FrameDecoder {
      * @param bulk gives a buffer with so many bytes remaining, which is the frame's from then on
      */
     public FrameDecoder(StreamKind kind, IntFunction<ByteBuffer> bulk) {
+        this(kind, Protocol.V1, bulk);
+    }
+
+    /** The same for any version of the protocol. */
+    public FrameDecoder(StreamKind kind, Protocol protocol, IntFunction<ByteBuffer> bulk) {
         this.kind = kind;
+        this.protocol = protocol;
         this.bulk = bulk;
     }
 
@@ -90,7 +97,7 @@ public final class FrameDecoder {
             ByteBuffer whole = payload.flip();
             type = null;
             payload = NOTHING;
-            frames.accept(decode(current, whole));
+            frames.accept(decode(current, whole, protocol));
         }
     }
 
@@ -109,7 +116,7 @@ public final class FrameDecoder {
         if (!parsed.isAllowedOn(kind)) {
             throw new MalformedException("frame " + parsed + " is not allowed on a stream of kind " + kind);
         }
-        long size = cursor.readVarint(parsed + " size", 0, parsed.maxPayloadBytes());
+        long size = cursor.readVarint(parsed + " size", 0, parsed.maxPayloadBytes() + protocol.laterFieldBytes());
         payload = parsed == FrameType.PIECE_DATA
                         || parsed == FrameType.ACTIVATION
                         || parsed == FrameType.KEY_VALUES
@@ -122,19 +129,25 @@ public final class FrameDecoder {
         return parsed;
     }
 
-    /** Reads one payload. @throws MalformedException with the field and what is allowed */
+    /** Reads one payload of {@link Protocol#V1}. @throws MalformedException with the field and what is allowed */
     public static Frame decode(FrameType type, ByteBuffer payload) {
+        return decode(type, payload, Protocol.V1);
+    }
+
+    private static Frame decode(FrameType type, ByteBuffer payload, Protocol protocol) {
         var cursor = new ByteCursor(payload);
         try {
-            Frame frame = readFields(type, cursor);
-            cursor.expectEnd("frame " + type);
+            Frame frame = readFields(type, cursor, protocol);
+            if (!protocol.allowsLaterFields()) {
+                cursor.expectEnd("frame " + type);
+            }
             return frame;
         } catch (IllegalArgumentException refused) {
             throw new MalformedException("frame " + type + ": " + refused.getMessage(), refused);
         }
     }
 
-    private static Frame readFields(FrameType type, ByteCursor c) {
+    private static Frame readFields(FrameType type, ByteCursor c, Protocol protocol) {
         return switch (type) {
             case HELLO ->
                 new Frame.Hello(
@@ -142,7 +155,8 @@ public final class FrameDecoder {
                         Role.ofNumber(c.readVarint("role", 0, 255)),
                         c.readText("cluster", Frame.MAX_TEXT_BYTES),
                         readEndpoints(c, Contact.MAX_ENDPOINTS),
-                        c.readHash("secret proof"));
+                        c.readHash("secret proof"),
+                        Introduction.read(c, protocol));
             case WELCOME ->
                 new Frame.Welcome(
                         c.readText("software", Frame.MAX_TEXT_BYTES),
@@ -151,7 +165,8 @@ public final class FrameDecoder {
                         readEndpoints(c, Contact.MAX_ENDPOINTS),
                         readEndpoint(c),
                         readEndpoints(c, Frame.Welcome.MAX_BUS_MEMBERS),
-                        c.readHash("secret proof"));
+                        c.readHash("secret proof"),
+                        Introduction.read(c, protocol));
             case REFUSED ->
                 new Frame.Refused(
                         ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)),
@@ -211,7 +226,7 @@ public final class FrameDecoder {
                         c.readInt("micro-batch"),
                         readTimes(c, c.readCount("busy times", Frame.GenerationStarted.MAX_STAGES, 2)),
                         readList(c, "tokens", Frame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)),
-                        readGuesses(c));
+                        readGuesses(c, protocol));
             case OPEN_SEQUENCE ->
                 new Frame.OpenSequence(
                         c.readLong("pipeline"),
@@ -565,9 +580,10 @@ public final class FrameDecoder {
         return values;
     }
 
-    private static List<Frame.Guess> readGuesses(ByteCursor c) {
+    private static List<Frame.Guess> readGuesses(ByteCursor c, Protocol protocol) {
+        int least = protocol.allowsLaterFields() ? 0 : 1; // An empty list stands before later fields.
         var guesses = new ArrayList<Frame.Guess>();
-        for (long left = c.remaining() == 0 ? 0 : c.readVarint("guesses", 1, Slice.MAX_SLICES); left > 0; left--) {
+        for (long left = c.remaining() == 0 ? 0 : c.readVarint("guesses", least, Slice.MAX_SLICES); left > 0; left--) {
             guesses.add(new Frame.Guess(c.readLong("session"), readInts(c, "guessed tokens", Slice.MAX_DRAFTED)));
         }
         return guesses;

@@ -60,6 +60,7 @@ public final class FrameEncoder {
                 w.putText(f.software()).putVarint(f.role().number()).putText(f.cluster());
                 putEndpoints(w, f.endpoints());
                 w.putHash(f.secretProof());
+                f.introduction().write(w);
             }
             case Frame.Welcome f -> {
                 w.putText(f.software()).putVarint(f.role().number()).putText(f.cluster());
@@ -67,6 +68,7 @@ public final class FrameEncoder {
                 putEndpoint(w, f.observed());
                 putEndpoints(w, f.busMembers());
                 w.putHash(f.secretProof());
+                f.introduction().write(w);
             }
             case Frame.Refused f -> w.putVarint(f.code().number()).putText(f.message());
             case Frame.Ping() -> {}

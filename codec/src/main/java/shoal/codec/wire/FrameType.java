@@ -88,7 +88,7 @@ public enum FrameType {
     ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
     PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);
 
-    private static final FrameType[] BY_NUMBER = new FrameType[0x92];
+    private static final FrameType[] BY_NUMBER = new FrameType[0x100];
 
     static {
         for (FrameType type : values()) {
@@ -119,68 +119,7 @@ public enum FrameType {
         boolean pushed = stream == StreamKind.PUSH
                 && switch (this) {
                     case METADATA, HOLDING, PIECE_DATA, HAVE, PIECE_REFUSED, FILE_LIST -> true;
-                    case HELLO,
-                            WELCOME,
-                            REFUSED,
-                            PING,
-                            PONG,
-                            FIND_NODE,
-                            NODES,
-                            FIND_PROVIDERS,
-                            PROVIDERS,
-                            ADD_PROVIDER,
-                            PROVIDER_ADDED,
-                            LIST_FILES,
-                            REQUEST_METADATA,
-                            FOLLOW,
-                            REQUEST_PIECE,
-                            CANCEL_REQUEST,
-                            PLACED,
-                            FOLLOWERS,
-                            TOKEN_BATCH,
-                            ACTIVATION,
-                            TOKENS_SAMPLED,
-                            STAGE_FAILED,
-                            SEQUENCE_TOKENS,
-                            OPEN_SEQUENCE,
-                            REPLAY,
-                            RELEASE,
-                            KEY_VALUES,
-                            COPY_TO,
-                            SNAPSHOT_PART,
-                            EMBED,
-                            EMBEDDED,
-                            EMBED_FAILED,
-                            GENERATE,
-                            GENERATION_STARTED,
-                            GENERATED_TOKEN,
-                            GENERATION_DONE,
-                            ASK_PLAN,
-                            PLAN,
-                            ASK_SAMPLING,
-                            SAMPLING_DEFAULTS,
-                            BEAT,
-                            BEAT_BACK,
-                            RELIEVED,
-                            REST,
-                            RESTED,
-                            FOLLOW_JOURNAL,
-                            JOURNAL_OPENED,
-                            JOURNAL_PLACED,
-                            JOURNAL_BEGUN,
-                            JOURNAL_TOKEN,
-                            JOURNAL_ENDED,
-                            JOURNAL_HEARD,
-                            DOOR_ASK,
-                            DOOR_HEAD,
-                            DOOR_BYTES,
-                            ASK_WAITING,
-                            WAITING,
-                            DIAL_BACK,
-                            PICTURE_ROWS,
-                            ENCODE_PICTURE,
-                            PICTURE_VECTORS,
-                            DIALED_BACK -> false;
+                    default -> false;
                 };
         boolean keepsAlive = this == PING && stream == StreamKind.CONTROL;
         return kind == stream || pushed || keepsAlive || this == REFUSED;

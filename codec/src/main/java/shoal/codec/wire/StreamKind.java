@@ -25,7 +25,13 @@ public enum StreamKind {
     /** A machine asks another one whether its TCP port can be reached from there. */
     REACH(9),
     /** A coordinator has a node turn one picture into vectors. */
-    PICTURE(10);
+    PICTURE(10),
+    /** One envelope and its reply, where the clustered event bus does not reach. */
+    COMMAND(11),
+    /** Invitations, the roster of a swarm, and its owner's orders. */
+    MEMBERS(12),
+    /** A machine stays reachable through a relay, and looks for a direct path. */
+    RELAY(13);
 
     private final int number;
 
@@ -44,6 +50,6 @@ public enum StreamKind {
                 return kind;
             }
         }
-        throw new MalformedException("stream kind is " + number + ", allowed 0..10");
+        throw new MalformedException("stream kind is " + number + ", allowed 0.." + (values().length - 1));
     }
 }

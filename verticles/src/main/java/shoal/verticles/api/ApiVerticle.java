@@ -33,13 +33,13 @@ import shoal.verticles.api.routing.Doors;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /** The coordinator's HTTP server: it mounts each vendor's routes behind the checks of who may ask. */
 public final class ApiVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ApiVerticle.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Profile.Api settings;
@@ -48,11 +48,11 @@ public final class ApiVerticle extends VerticleBase {
     private int port;
 
     /** @param key that clients must send, or null if anybody who reaches the port may ask */
-    public ApiVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, @Nullable String key) {
+    public ApiVerticle(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
         this(endpoint, bus, profile, key, KeepAlive.INTERVAL);
     }
 
-    ApiVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, @Nullable String key, Duration keepAlive) {
+    ApiVerticle(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key, Duration keepAlive) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

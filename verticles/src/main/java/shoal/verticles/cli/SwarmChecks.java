@@ -15,7 +15,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
 import shoal.verticles.client.SwarmProbe;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerRefusedException;
 import tools.jackson.databind.JsonNode;
 
 /** Compares what a coordinator says of its swarm with what others show, row by row. */

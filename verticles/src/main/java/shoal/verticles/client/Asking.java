@@ -20,10 +20,10 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.PeerRefusedException;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Peers;
 
 /**
  * One question to a coordinator, and to those that take over from it. Tokens depend on the request alone, so whoever takes over says the
@@ -40,7 +40,7 @@ final class Asking {
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Frame.Generate original;
     private final @Nullable SamplingValues chosen;
     private final Consumer<String> heard;
@@ -68,7 +68,7 @@ final class Asking {
 
     Asking(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             Frame.Generate request,
             @Nullable SamplingValues chosen,
             Consumer<String> heard) {

@@ -11,7 +11,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a coordinator to go on with a text, and hears it token by token. */

@@ -33,8 +33,8 @@ import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /**

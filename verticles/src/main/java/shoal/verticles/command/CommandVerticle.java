@@ -23,8 +23,8 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.quic.RoundTrips;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.RoundTrips;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -32,7 +32,7 @@ import shoal.verticles.store.StoredFile;
 public final class CommandVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CommandVerticle.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
@@ -49,7 +49,7 @@ public final class CommandVerticle extends VerticleBase {
             List<String> architectures) {}
 
     public CommandVerticle(
-            QuicEndpoint endpoint,
+            Peers endpoint,
             CommandBus bus,
             Profile profile,
             Role role,

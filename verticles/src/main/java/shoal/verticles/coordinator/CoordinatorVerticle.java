@@ -19,8 +19,8 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /**
  * Fetches the model's vocabulary file, finds nodes, gives each its shards, keeps a pipeline of them standing, and takes requests while
@@ -30,7 +30,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CoordinatorVerticle.class);
     private static final long RETRY_MILLIS = 1000;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Journal journal = new Journal();
@@ -46,7 +46,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private boolean inherits;
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
-    public CoordinatorVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile) {
+    public CoordinatorVerticle(Peers endpoint, CommandBus bus, Profile profile) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -212,7 +212,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 case Frame.FollowJournal follow -> {
                     Model known = upkeep.model();
                     Follower here = follower;
-                    if (!stream.peer().isCoordinatorOf(cluster.name(), cluster.secretFile() != null)) {
+                    if (!stream.peer().isCoordinatorOf(cluster.name())) {
                         stream.refuse(ErrorCode.NOT_ALLOWED, "a journal is for coordinators of this cluster alone.");
                     } else if (known != null && !known.manifest().modelRoot().equals(follow.model())) {
                         stream.refuse(ErrorCode.NOT_FOUND, "this coordinator's model is another one.");

@@ -30,8 +30,8 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /**
  * Finds the other coordinators of the model, copies the journal of the one that works, and watches it; {@link Succession} decides who
@@ -40,7 +40,7 @@ import shoal.verticles.quic.QuicEndpoint;
 final class Follower implements Watch.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Follower.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Journal journal;
@@ -62,7 +62,7 @@ final class Follower implements Watch.Listener {
 
     Follower(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             CommandBus bus,
             Profile profile,
             Journal journal,

@@ -31,9 +31,9 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 
 /**
  * All generations: one scheduler for each model that is served, and one for each pipeline that is tried before it is used. One event
@@ -48,7 +48,7 @@ final class Generations implements Served.Wires {
     private static final int MAX_KEPT = 16;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Commands commands;
     private final Profile profile;
     private final Consumer<Pipeline> trouble;
@@ -115,7 +115,7 @@ final class Generations implements Served.Wires {
      */
     Generations(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             Commands commands,
             Profile profile,
             Consumer<Pipeline> trouble,
@@ -355,7 +355,8 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable Embeddings embeddings(Model model) {
+    @Nullable
+    Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }

@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 
 /**
  * Where the coordinator that works writes down what it does, and tells those that follow. What a client is told waits until they have

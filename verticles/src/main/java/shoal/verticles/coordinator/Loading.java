@@ -20,7 +20,7 @@ import shoal.codec.pipeline.Standing;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /** Has nodes load shards, and makes spares ready to take over. */
 final class Loading {
@@ -28,13 +28,13 @@ final class Loading {
     private static final Duration LOAD_TIMEOUT = Duration.ofHours(24);
     private static final Duration STAND_BY_TIMEOUT = Duration.ofSeconds(60);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Commands commands;
     private final Members members;
     private final Map<Standing.Spare, Promise<Void>> firstLayers = new HashMap<>();
 
-    Loading(QuicEndpoint endpoint, CommandBus bus, Commands commands, Members members) {
+    Loading(Peers endpoint, CommandBus bus, Commands commands, Members members) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.commands = commands;

@@ -18,7 +18,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /** Finds the model that is to be served at a bootstrap, and fetches as much of it as a coordinator needs. */
 final class ModelFinder {
@@ -26,11 +26,11 @@ final class ModelFinder {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
 
-    ModelFinder(Vertx vertx, QuicEndpoint endpoint, CommandBus bus, Profile profile) {
+    ModelFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;

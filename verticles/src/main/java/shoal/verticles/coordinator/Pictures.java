@@ -24,7 +24,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /** Brings the pictures of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
 final class Pictures {
@@ -32,7 +32,7 @@ final class Pictures {
     private static final long MAX_CACHE_BYTES = 2L << 30;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Profile profile;
     private final ProjectorFinder finder;
     private final Supplier<@Nullable Pipeline> pipeline;
@@ -56,7 +56,7 @@ final class Pictures {
 
     Pictures(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             Profile profile,
             ProjectorFinder finder,
             Supplier<@Nullable Pipeline> pipeline) {
@@ -82,7 +82,8 @@ final class Pictures {
     }
 
     /** Starts on the pictures whose vectors are not here; null if there is no room for them now. */
-    @Nullable Held hold(PictureChat chat) {
+    @Nullable
+    Held hold(PictureChat chat) {
         ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
         ProjectorConfig config = projector.config();
         PicturePrompt prompt = chat.prompt();

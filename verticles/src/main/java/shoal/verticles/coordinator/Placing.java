@@ -37,8 +37,8 @@ import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
 import shoal.codec.pipeline.SpeedWindow;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.quic.RoundTrips;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.RoundTrips;
 
 /** Weighs nodes by what was measured of them and of the ways between them, and has layers placed. One event loop. */
 final class Placing {
@@ -54,7 +54,7 @@ final class Placing {
     private static final long LOCAL_ROUND_TRIP_NANOS = 5_000_000;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Commands commands;
     private final Profile profile;
     private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
@@ -63,7 +63,7 @@ final class Placing {
     /** Since when nodes are known to compute much slower than they were measured. */
     private final Map<NodeId, Long> slowSince = new HashMap<>();
 
-    Placing(Vertx vertx, QuicEndpoint endpoint, Commands commands, Profile profile) {
+    Placing(Vertx vertx, Peers endpoint, Commands commands, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.commands = commands;

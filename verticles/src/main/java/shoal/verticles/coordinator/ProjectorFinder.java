@@ -23,7 +23,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /** Finds the model's projector among the files that the bootstraps seed, and reads its header. One event loop. */
 final class ProjectorFinder {
@@ -31,7 +31,7 @@ final class ProjectorFinder {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Set<String> said = new HashSet<>();
@@ -39,14 +39,15 @@ final class ProjectorFinder {
 
     record Found(Frame.FileEntry file, ProjectorConfig config) {}
 
-    ProjectorFinder(Vertx vertx, QuicEndpoint endpoint, CommandBus bus, Profile profile) {
+    ProjectorFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
     }
 
-    @Nullable Found found() {
+    @Nullable
+    Found found() {
         return found;
     }
 

@@ -15,8 +15,8 @@ import shoal.codec.command.CommandException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /** One picture at the node with the first layers. If that node is lost, the one that takes its place starts again. One event loop. */
 final class RemoteEncoding {
@@ -25,7 +25,7 @@ final class RemoteEncoding {
     /** A minute without a node, as long as a generation waits for one. */
     private static final int MAX_IDLE_CHECKS = 240;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Supplier<@Nullable Contact> firstNode;
     private final Frame.EncodePicture picture;
     private final FloatBuffer vectors;
@@ -35,8 +35,7 @@ final class RemoteEncoding {
     private int idleChecks;
 
     /** @param firstNode null while no pipeline stands */
-    RemoteEncoding(
-            QuicEndpoint endpoint, Supplier<@Nullable Contact> firstNode, Frame.EncodePicture picture, int values) {
+    RemoteEncoding(Peers endpoint, Supplier<@Nullable Contact> firstNode, Frame.EncodePicture picture, int values) {
         this.endpoint = endpoint;
         this.firstNode = firstNode;
         this.picture = picture;

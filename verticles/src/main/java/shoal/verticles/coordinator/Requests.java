@@ -30,8 +30,8 @@ import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Those who ask for text: programs by QUIC, machines by the event bus, and verticles of this process. */
@@ -45,7 +45,7 @@ final class Requests {
     private static final String BUS_USER = "bus";
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Generations generations;
     private final Supplier<Serving> serving;
@@ -63,7 +63,7 @@ final class Requests {
     /** @param serving throws {@link CommandException} while the swarm is not ready */
     Requests(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             CommandBus bus,
             Generations generations,
             Supplier<Serving> serving,

@@ -40,7 +40,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 
 /** One model's scheduler, the pipeline that it runs through now, and who listens to its generations. One event loop. */
 final class Served {
@@ -146,7 +146,8 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable Embeddings embeddings() {
+    @Nullable
+    Embeddings embeddings() {
         return embeddings;
     }
 

@@ -9,7 +9,7 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TokenLogprob;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 
 /** Tells an answer by QUIC, token by token. */
 final class StreamedAnswer implements Generations.Listener {

@@ -85,12 +85,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     /** @param proof when a token has passed it */
     private record Early(Pipeline pipeline, List<NodeId> way, Future<Void> proof) {}
 
-    Upkeep(
-            Vertx vertx,
-            shoal.verticles.quic.QuicEndpoint endpoint,
-            CommandBus bus,
-            Profile profile,
-            Commands commands) {
+    Upkeep(Vertx vertx, shoal.verticles.peer.Peers endpoint, CommandBus bus, Profile profile, Commands commands) {
         this.vertx = vertx;
         this.bus = bus;
         this.commands = commands;
@@ -167,17 +162,20 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
         return watch;
     }
 
-    @Nullable Model model() {
+    @Nullable
+    Model model() {
         return holdings.model();
     }
 
     /** What is ready to be used now, or null. */
-    @Nullable Pipeline pipeline() {
+    @Nullable
+    Pipeline pipeline() {
         return closing ? null : pipeline;
     }
 
     /** What requests may be given to: it is ready now, or others are about to take over. Null if neither. */
-    @Nullable Pipeline accepting() {
+    @Nullable
+    Pipeline accepting() {
         Pipeline ready = pipeline();
         return ready != null || closing ? ready : interrupted;
     }

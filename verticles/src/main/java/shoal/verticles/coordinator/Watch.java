@@ -21,8 +21,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /**
  * Knows of every node whether it is there: a stream of beats to each, which waits for nothing else, and a TCP connection that breaks
@@ -35,7 +35,7 @@ final class Watch {
     private static final int MAX_BEATS_TO_THE_LOST = 600;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Supplier<Epoch> epoch;
     private final Liveness.Bounds close;
     private final Listener listener;
@@ -61,7 +61,7 @@ final class Watch {
      * @param epoch the newest that was given out here
      * @param close how closely those are watched who serve
      */
-    Watch(Vertx vertx, QuicEndpoint endpoint, Supplier<Epoch> epoch, Liveness.Bounds close, Listener listener) {
+    Watch(Vertx vertx, Peers endpoint, Supplier<Epoch> epoch, Liveness.Bounds close, Listener listener) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.epoch = epoch;

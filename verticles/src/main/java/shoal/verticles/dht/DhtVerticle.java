@@ -30,10 +30,10 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.PeerRefusedException;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Peers;
 
 /** This process as a node of the DHT. Each question is a stream of its own. */
 public final class DhtVerticle extends VerticleBase {
@@ -42,7 +42,7 @@ public final class DhtVerticle extends VerticleBase {
     private static final long CLOCK_CHECK_MILLIS = 1000;
     private static final long MIN_JUMP_MILLIS = 5000;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final List<Endpoint> bootstrap;
     private final String cluster;
@@ -60,13 +60,13 @@ public final class DhtVerticle extends VerticleBase {
 
     private record Query(Promise<Local.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
 
-    public DhtVerticle(QuicEndpoint endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
+    public DhtVerticle(Peers endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
         this(endpoint, bus, bootstrap, cluster, role, InstantSource.system());
     }
 
     @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
     DhtVerticle(
-            QuicEndpoint endpoint,
+            Peers endpoint,
             CommandBus bus,
             List<Endpoint> bootstrap,
             String cluster,

@@ -29,9 +29,9 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 
 /**
  * Answers beats of coordinators, holds the trip-wires by which it notices this process's death, and asks it to take the work back
@@ -41,7 +41,7 @@ public final class GuardVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(GuardVerticle.class);
     private static final int MAX_WIRES = 64;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
@@ -54,7 +54,7 @@ public final class GuardVerticle extends VerticleBase {
     private int wirePort;
     private @Nullable Promise<Boolean> handingOver;
 
-    public GuardVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, Role role) {
+    public GuardVerticle(Peers endpoint, CommandBus bus, Profile profile, Role role) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

@@ -10,8 +10,8 @@ import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /**
  * Sends the keys and values of a stage to the node that stands by for it, so that little must be computed again when that takes over.
@@ -28,7 +28,7 @@ final class CopySender {
     private static final long RETRY_MILLIS = 5000;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final ComputeThread compute;
     private final PipelineStage stage;
     private final String order;
@@ -37,7 +37,7 @@ final class CopySender {
     private boolean busy;
 
     /** @param order in which the kernels here add numbers */
-    CopySender(Vertx vertx, QuicEndpoint endpoint, ComputeThread compute, PipelineStage stage, String order) {
+    CopySender(Vertx vertx, Peers endpoint, ComputeThread compute, PipelineStage stage, String order) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.compute = compute;

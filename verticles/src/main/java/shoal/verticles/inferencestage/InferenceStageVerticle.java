@@ -36,10 +36,10 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.Lease;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 
 /**
  * Runs this node's layers. EXECUTE_TASK makes it a stage of a pipeline; after it, tokens or activations come by QUIC and the result goes
@@ -52,7 +52,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** Until the computing thread has done what it was given before. */
     private static final int UNUSED_SECONDS = 60;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final StageHost host;
@@ -79,7 +79,8 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** What this node is in a pipeline, and who is beside it in the present epoch. */
     private record Member(Command.ExecuteTask task, PipelineStage stage, CopySender copies, Ways ways) {
-        @Nullable FrameStream next() {
+        @Nullable
+        FrameStream next() {
             return ways.next();
         }
 
@@ -89,7 +90,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     @SuppressWarnings("NullAway.Init") // the executor and what uses it are made when the verticle starts
-    public InferenceStageVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, StageHost host) {
+    public InferenceStageVerticle(Peers endpoint, CommandBus bus, Profile profile, StageHost host) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -487,7 +488,8 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** What is done on the computing thread: gives a frame to send, or null. */
     private interface Task {
-        @Nullable Frame run(Member member);
+        @Nullable
+        Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

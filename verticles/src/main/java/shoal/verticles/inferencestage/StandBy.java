@@ -21,7 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 
 /**
  * Makes a spare ready to take over at once: runs throw-away tokens through its layers, so that their weights are in memory and the
@@ -41,12 +41,12 @@ final class StandBy {
 
     private static final long SESSION = 1;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final StageHost host;
     private final ComputeThread compute;
     private final Set<Stage> warmed = Collections.newSetFromMap(new WeakHashMap<>());
 
-    StandBy(QuicEndpoint endpoint, StageHost host, ComputeThread compute) {
+    StandBy(Peers endpoint, StageHost host, ComputeThread compute) {
         this.endpoint = endpoint;
         this.host = host;
         this.compute = compute;

@@ -5,13 +5,13 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /** Where a stage's frames go. @param next null for the last stage, and where this node runs the next one too */
 record Ways(@Nullable FrameStream next, FrameStream coordinator) {
     /** The way to the coordinator is opened by every stage, so that each can say why it failed. */
-    static Future<Ways> open(QuicEndpoint endpoint, Command.ExecuteTask task) {
+    static Future<Ways> open(Peers endpoint, Command.ExecuteTask task) {
         Contact next = task.next();
         Future<@Nullable FrameStream> toNext = next == null || next.id().equals(endpoint.nodeId())
                 ? Future.succeededFuture(null)

@@ -14,8 +14,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /**

@@ -20,9 +20,9 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 
 /**
  * Finds an event bus that cannot be reached. Its machine joins all the same, by connections that it opens itself, and then hears no
@@ -33,7 +33,7 @@ final class BusReach extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(15);
     private static final Logger LOG = LoggerFactory.getLogger(BusReach.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Profile.Cluster cluster;
     private final Role role;
     private final Endpoint bus;
@@ -42,7 +42,7 @@ final class BusReach extends VerticleBase {
     private final Map<NodeId, Endpoint> warnedOf = new HashMap<>();
 
     /** @param bus where others should reach this process's bus */
-    BusReach(QuicEndpoint endpoint, Profile.Cluster cluster, Role role, Endpoint bus, Consumer<String> warnings) {
+    BusReach(Peers endpoint, Profile.Cluster cluster, Role role, Endpoint bus, Consumer<String> warnings) {
         this.endpoint = endpoint;
         this.cluster = cluster;
         this.role = role;

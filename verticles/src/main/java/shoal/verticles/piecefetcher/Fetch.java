@@ -30,7 +30,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -97,7 +97,7 @@ final class Fetch implements Sources.Listener {
 
     Fetch(
             Vertx vertx,
-            QuicEndpoint endpoint,
+            Peers endpoint,
             ShardStore store,
             CommandBus bus,
             Local.FetchFile wanted,

@@ -26,7 +26,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
@@ -35,7 +35,7 @@ import shoal.verticles.web.WebClient;
 public final class PieceFetcherVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PieceFetcherVerticle.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final List<Endpoint> origins;
@@ -46,24 +46,19 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     /** @param origins whom to ask in any case: the bootstrap addresses */
     public PieceFetcherVerticle(
-            QuicEndpoint endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins) {
+            Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins) {
         this(endpoint, store, bus, profile, origins, new WebClient(System.getenv(), new HubToken(System.getenv())));
     }
 
     /** @param web asks the web seeds */
     public PieceFetcherVerticle(
-            QuicEndpoint endpoint,
-            ShardStore store,
-            CommandBus bus,
-            Profile profile,
-            List<Endpoint> origins,
-            WebClient web) {
+            Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins, WebClient web) {
         this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(profile));
     }
 
     /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
     public PieceFetcherVerticle(
-            QuicEndpoint endpoint,
+            Peers endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,

@@ -14,9 +14,9 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.SourceClass;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.Lease;
-import shoal.verticles.quic.PeerConnection;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PeerConnection;
 
 /** Somebody who may have the file: whom to try, and once there is an answer, what was asked of it. On the fetch's context. */
 final class Source {
@@ -48,18 +48,24 @@ final class Source {
 
     State state = State.APART;
 
-    @Nullable Contact contact;
+    @Nullable
+    Contact contact;
 
-    @Nullable NodeId id;
+    @Nullable
+    NodeId id;
 
-    @Nullable PeerKey key;
+    @Nullable
+    PeerKey key;
 
-    @Nullable PeerConnection peer;
+    @Nullable
+    PeerConnection peer;
 
-    @Nullable FrameStream stream;
+    @Nullable
+    FrameStream stream;
 
     /** Of a web server, what speaks for it while it is talked to. */
-    @Nullable WebSeed seed;
+    @Nullable
+    WebSeed seed;
 
     String lastWord = "not tried yet";
     long nextTryNanos;
@@ -72,9 +78,11 @@ final class Source {
     boolean joined;
 
     private static final class PieceBuffer {
-        @Nullable ByteBuffer bytes;
+        @Nullable
+        ByteBuffer bytes;
 
-        @Nullable Lease lease;
+        @Nullable
+        Lease lease;
 
         void set(ByteBuffer newBytes, @Nullable Lease newLease) {
             release();

@@ -22,9 +22,9 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 
 /**
  * Everybody who may have the file: one for each id, tried again and again with longer pauses, at most one stream to each. What is
@@ -48,7 +48,7 @@ final class Sources {
         void left(Source source, boolean wasJoined);
     }
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final int max;
     private final Listener listener;
     private final Supplier<@Nullable Metainfo> known;
@@ -64,7 +64,7 @@ final class Sources {
      * @param max sources known at once: the budget of connections
      * @param known the file's metadata, once that is here
      */
-    Sources(QuicEndpoint endpoint, int max, Listener listener, Supplier<@Nullable Metainfo> known) {
+    Sources(Peers endpoint, int max, Listener listener, Supplier<@Nullable Metainfo> known) {
         this.known = known;
         this.endpoint = endpoint;
         this.max = max;

@@ -17,7 +17,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 
 /**
@@ -30,7 +30,7 @@ public final class PieceServerVerticle extends VerticleBase {
 
     private static final long LEAVE_MILLIS = 100;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final Profile profile;
@@ -39,18 +39,17 @@ public final class PieceServerVerticle extends VerticleBase {
     private volatile @Nullable Uploads uploads;
     private @Nullable SeedDirectories seeds;
 
-    public PieceServerVerticle(QuicEndpoint endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PieceServerVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile) {
         this(endpoint, store, bus, profile, directories(store, profile), List.of());
     }
 
     /** Looks into no directory. @param files handed out where they lie, beside what the store has; a changed one under its new hash */
-    public PieceServerVerticle(
-            QuicEndpoint endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
+    public PieceServerVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
         this(endpoint, store, bus, profile, Set.of(), files);
     }
 
     private PieceServerVerticle(
-            QuicEndpoint endpoint,
+            Peers endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,

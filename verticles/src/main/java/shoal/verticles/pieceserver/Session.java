@@ -17,7 +17,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 
 /**
  * One peer's stream of questions. File lists, metadata and bitfields are answered in the order in which they were asked; pieces
@@ -118,7 +118,8 @@ final class Session {
     }
 
     /** Where others reach the peer; null if it takes no connections. */
-    @Nullable Contact contact() {
+    @Nullable
+    Contact contact() {
         return stream.peer().isReachable() ? stream.peer().contact() : null;
     }
 

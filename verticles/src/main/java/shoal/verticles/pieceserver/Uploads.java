@@ -26,8 +26,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.Lease;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Lease;
 
 /**
  * Who asks for pieces, and the answers on their way: streams come in, {@link UploadScheduler} decides whose turn it is, pieces are

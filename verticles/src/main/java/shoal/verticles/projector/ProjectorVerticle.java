@@ -21,8 +21,8 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -35,14 +35,14 @@ public final class ProjectorVerticle extends VerticleBase {
     private static final int MAX_WAITING = 8;
     private static final int MAX_MESSAGE = 300;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
     private volatile boolean stopped;
     private int waiting;
 
-    public ProjectorVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, ShardStore store) {
+    public ProjectorVerticle(Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -55,9 +55,7 @@ public final class ProjectorVerticle extends VerticleBase {
         endpoint.onStream(
                 StreamKind.PICTURE,
                 stream -> stream.onFrame(frame -> {
-                    if (!stream.peer()
-                            .isCoordinatorOf(
-                                    profile.cluster().name(), profile.cluster().secretFile() != null)) {
+                    if (!stream.peer().isCoordinatorOf(profile.cluster().name())) {
                         stream.refuse(ErrorCode.NOT_ALLOWED, "only coordinators of this cluster may send pictures");
                     } else if (waiting >= MAX_WAITING) {
                         stream.refuse(ErrorCode.BUSY, MAX_WAITING + " pictures wait here already; ask again later");

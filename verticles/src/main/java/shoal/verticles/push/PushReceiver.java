@@ -21,7 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;

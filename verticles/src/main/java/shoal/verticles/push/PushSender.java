@@ -20,9 +20,9 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 
 /** Uploads files on one stream, one after another; what is there already does not travel. */
 public final class PushSender {

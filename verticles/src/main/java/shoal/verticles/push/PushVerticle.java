@@ -11,22 +11,22 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 
 /** Takes files from those who may push, verifies every piece, and puts whole files into the seed directory. */
 public final class PushVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PushVerticle.class);
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final Set<NodeId> allowed;
 
     /** @throws shoal.verticles.config.ProfileException if the profile's push section makes no sense */
-    public PushVerticle(QuicEndpoint endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PushVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile) {
         this.endpoint = endpoint;
         this.store = store;
         this.bus = bus;

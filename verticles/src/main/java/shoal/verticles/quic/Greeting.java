@@ -10,6 +10,7 @@ import io.vertx.core.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
@@ -20,11 +21,17 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Introduction;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerRefusedException;
 
 /**
  * Hello and welcome, the first words on a connection, from either side: after them both know with whom they speak, and that they
@@ -39,9 +46,11 @@ final class Greeting {
 
     private final QuicEndpoint endpoint;
     private final QuicEndpoint.Settings settings;
+    private final Gate gate;
     private final Vertx vertx;
 
-    Greeting(QuicEndpoint endpoint, QuicEndpoint.Settings settings) {
+    Greeting(QuicEndpoint endpoint, QuicEndpoint.Settings settings, Gate gate) {
+        this.gate = gate;
         this.endpoint = endpoint;
         this.settings = settings;
         vertx = endpoint.vertx();
@@ -54,7 +63,8 @@ final class Greeting {
             QuicConnection connection,
             Endpoint target,
             @Nullable ClusterSecret secret,
-            Promise<PeerConnection> connected) {
+            boolean guest,
+            Promise<QuicPeer> connected) {
         NodeId id = peerId(connection);
         if (id == null) {
             connected.tryFail(new PeerRefusedException(ErrorCode.LOST, target + " showed no certificate."));
@@ -72,12 +82,12 @@ final class Greeting {
                         + " closed the connection during the hello. It refuses this machine, or speaks another protocol than "
                         + settings.protocol() + ".")));
         connection.openStream().onFailure(connected::tryFail).onSuccess(stream -> {
-            var decoder = new FrameDecoder(StreamKind.CONTROL);
+            var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
             stream.handler(bytes -> {
                 try {
                     decoder.feed(
                             ByteBuffer.wrap(bytes.getBytes()),
-                            frame -> welcomed(connection, stream, id, target, frame, connected));
+                            frame -> welcomed(connection, stream, id, target, guest, frame, connected));
                 } catch (MalformedException malformed) {
                     connected.tryFail(
                             new PeerRefusedException(ErrorCode.MALFORMED, target + ": " + malformed.getMessage()));
@@ -86,7 +96,12 @@ final class Greeting {
             });
             Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
             var hello = new Frame.Hello(
-                    settings.software(), settings.role(), settings.cluster(), endpoint.advertised(), proof);
+                    settings.software(),
+                    settings.role(),
+                    settings.cluster(),
+                    endpoint.advertised(),
+                    proof,
+                    introduction(connection, guest));
             stream.write(opening(StreamKind.CONTROL, hello));
         });
     }
@@ -96,30 +111,35 @@ final class Greeting {
             QuicStream stream,
             NodeId id,
             Endpoint target,
+            boolean guest,
             Frame frame,
-            Promise<PeerConnection> connected) {
+            Promise<QuicPeer> connected) {
         switch (frame) {
             case Frame.Ping() -> {} // it is there, and the transport has noticed
             case Frame.Welcome welcome -> {
                 if (connected.future().isComplete()) { // it came before, or was given up: a peer is taken up once
                     throw new MalformedException("a welcome that nobody waits for");
                 }
-                if (settings.secret() != null && provenBy(welcome.secretProof(), id) == null) {
+                var said = new QuicPeer.Said(
+                        welcome.role(),
+                        welcome.cluster(),
+                        reachable(welcome.endpoints(), target.host()),
+                        welcome.secretProof(),
+                        welcome.introduction());
+                Gate.Pass pass;
+                try {
+                    pass = gate.judge(id, said, remote(connection), guest);
+                } catch (PeerRefusedException refused) {
                     connected.tryFail(new PeerRefusedException(
-                            ErrorCode.SECRET,
-                            target + " does not know the secret in cluster.secretFile. Start it with the same file."));
+                            refused.code(),
+                            target
+                                    + (refused.code() == ErrorCode.SECRET
+                                            ? " does not know the secret in cluster.secretFile. Start it with the same file."
+                                            : " is no member of this swarm.")));
                     connection.close();
                     return;
                 }
-                var peer = new PeerConnection(
-                        endpoint,
-                        connection,
-                        id,
-                        welcome.role(),
-                        welcome.cluster(),
-                        target,
-                        reachable(welcome.endpoints(), target.host()),
-                        true);
+                var peer = new QuicPeer(endpoint, connection, id, said, pass, target, true, guest);
                 peer.welcome(welcome);
                 peer.control(stream);
                 endpoint.established(peer);
@@ -145,9 +165,9 @@ final class Greeting {
             NodeId id,
             QuicStream stream,
             Buffer rest,
-            @Nullable PeerConnection[] holder,
+            @Nullable QuicPeer[] holder,
             long timer) {
-        var decoder = new FrameDecoder(StreamKind.CONTROL);
+        var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
         Handler<Buffer> read = bytes -> {
             try {
                 decoder.feed(ByteBuffer.wrap(bytes.getBytes()), frame -> {
@@ -166,8 +186,7 @@ final class Greeting {
         }
     }
 
-    private @Nullable PeerConnection answerHello(
-            QuicConnection connection, NodeId id, QuicStream stream, Frame.Hello hello) {
+    private @Nullable QuicPeer answerHello(QuicConnection connection, NodeId id, QuicStream stream, Frame.Hello hello) {
         if (VERSION_PROTOCOL.equals(connection.applicationLayerProtocol())) {
             return refuse(
                     connection,
@@ -176,7 +195,9 @@ final class Greeting {
                     "this " + settings.role().text() + " (" + settings.software() + ") speaks " + settings.protocol()
                             + ", " + hello.software() + " speaks another version. Run the same version on both.");
         }
-        if (!hello.cluster().isEmpty()
+        boolean guest = hello.introduction().has(Feature.GUEST);
+        if (!guest
+                && !hello.cluster().isEmpty()
                 && !settings.cluster().isEmpty()
                 && !hello.cluster().equals(settings.cluster())) {
             return refuse(
@@ -186,28 +207,25 @@ final class Greeting {
                     "this " + settings.role().text() + " serves cluster '" + settings.cluster() + "', not '"
                             + hello.cluster() + "'. Change cluster.name, or pass --cluster.");
         }
-        ClusterSecret secret = provenBy(hello.secretProof(), id);
-        if (settings.secret() != null && secret == null) {
-            return refuse(
-                    connection,
-                    stream,
-                    ErrorCode.SECRET,
-                    "the cluster's secret is missing or another one. Set cluster.secretFile, or pass --secret-file, with a copy of the cluster's file.");
-        }
-        SocketAddress address = connection.remoteAddress();
-        var remote =
-                new Endpoint(address.hostAddress() == null ? address.host() : address.hostAddress(), address.port());
-        var peer = new PeerConnection(
-                endpoint,
-                connection,
-                id,
+        Endpoint remote = remote(connection);
+        var said = new QuicPeer.Said(
                 hello.role(),
                 hello.cluster(),
-                remote,
                 reachable(hello.endpoints(), remote.host()),
-                false);
+                hello.secretProof(),
+                hello.introduction());
+        Gate.Pass pass;
+        try {
+            pass = gate.judge(id, said, remote, guest);
+        } catch (PeerRefusedException refused) {
+            return refuse(connection, stream, refused.code(), String.valueOf(refused.getMessage()));
+        }
+        var peer = new QuicPeer(endpoint, connection, id, said, pass, remote, false, guest);
+        ClusterSecret secret = gate.provenBy(hello.secretProof(), id);
         Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
-        boolean member = hello.cluster().equals(settings.cluster());
+        boolean member = !guest
+                && pass.right().includes(Right.COORDINATE)
+                && hello.cluster().equals(settings.cluster());
         stream.write(Buffer.buffer(FrameEncoder.toBytes(new Frame.Welcome(
                 settings.software(),
                 settings.role(),
@@ -215,25 +233,36 @@ final class Greeting {
                 endpoint.advertised(),
                 remote,
                 member ? endpoint.busMembers() : List.of(),
-                proof))));
+                proof,
+                introduction(connection, false)))));
         peer.control(stream);
         endpoint.established(peer);
         return peer;
     }
 
-    /** The reading of our secret that the peer has proven to know, or null. */
-    private @Nullable ClusterSecret provenBy(Hash256 proof, NodeId peer) {
-        ClusterSecret secret = settings.secret();
-        return secret == null
-                ? null
-                : secret.readings().stream()
-                        .filter(reading -> reading.isProof(proof, peer, endpoint.nodeId()))
-                        .findFirst()
-                        .orElse(null);
+    private Introduction introduction(QuicConnection connection, boolean guest) {
+        if (!protocol(connection).allowsLaterFields()) {
+            return Introduction.NONE;
+        }
+        var features = new ArrayList<>(Feature.of(endpoint.takenKinds()));
+        if (guest) {
+            features.add(Feature.GUEST.text());
+        }
+        Admission admission = settings.admission();
+        return new Introduction(features, admission == null ? Introduction.NONE.membership() : admission.membership());
     }
 
-    private @Nullable PeerConnection refuse(
-            QuicConnection connection, QuicStream stream, ErrorCode code, String message) {
+    /** Peers without a common version explain that to each other in the frames of the first. */
+    static Protocol protocol(QuicConnection connection) {
+        return Protocol.ofAlpn(connection.applicationLayerProtocol()).orElse(Protocol.V1);
+    }
+
+    static Endpoint remote(QuicConnection connection) {
+        SocketAddress address = connection.remoteAddress();
+        return new Endpoint(address.hostAddress() == null ? address.host() : address.hostAddress(), address.port());
+    }
+
+    private @Nullable QuicPeer refuse(QuicConnection connection, QuicStream stream, ErrorCode code, String message) {
         LOG.warn("refused {}: {}", connection.remoteAddress(), message);
         stream.write(Buffer.buffer(FrameEncoder.toBytes(new Frame.Refused(code, message))));
         stream.end();

@@ -31,8 +31,10 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -47,19 +49,26 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Peers;
 
 /**
  * This process's QUIC: takes connections, makes them, keeps one to each peer, and hands each stream to who registered for its
  * kind. Mutual TLS with self-signed certificates; who a peer is follows from its key. All state lives on one event loop;
  * methods may be called from any thread, and futures complete on the caller's context.
  */
-public final class QuicEndpoint {
-    /** The application protocol. */
-    public static final String PROTOCOL = "shoal/1";
+public final class QuicEndpoint implements Peers {
+    /** The newest application protocol. */
+    public static final String PROTOCOL = Protocol.NEWEST.alpn();
 
     /** The system property that chooses CUBIC instead of BBR; docs/NETWORK.md compares them. */
     public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
@@ -74,6 +83,8 @@ public final class QuicEndpoint {
     /** That others have made, whether their hello is done or not. */
     private static final int MAX_TAKEN = 1024;
 
+    private static final int MAX_ADDRESS_BOOK = 4096;
+
     private final VertxInternal vertx;
     private final Identity identity;
     private final Settings settings;
@@ -81,13 +92,15 @@ public final class QuicEndpoint {
     private final int maxTaken;
     private final ContextInternal loop;
     private final Map<StreamKind, Acceptor> acceptors = new EnumMap<>(StreamKind.class);
-    private final Map<NodeId, PeerConnection> peers = new HashMap<>();
-    private final Set<PeerConnection> connections = new HashSet<>();
-    private final Set<PeerConnection> fromBeforeSleep = new HashSet<>();
-    private final Map<Endpoint, Future<PeerConnection>> dialing = new HashMap<>();
+    private final Map<NodeId, QuicPeer> peers = new HashMap<>();
+    private final Set<QuicPeer> connections = new HashSet<>();
+    private final Set<QuicPeer> fromBeforeSleep = new HashSet<>();
+    private final Map<Endpoint, Future<QuicPeer>> dialing = new HashMap<>();
     private final List<Consumer<PeerConnection>> peerListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<PeerConnection>> lossListeners = new CopyOnWriteArrayList<>();
     private volatile Supplier<List<Endpoint>> busMembers = List::of;
+    private final LinkedHashMap<NodeId, Contact> addressBook = new LinkedHashMap<>();
+    private final Gate gate;
     private final Greeting greeting;
     private @Nullable QuicServer server;
     private UdpTuning.@Nullable Client client;
@@ -114,6 +127,8 @@ public final class QuicEndpoint {
      * @param bind address to listen on, port 0 for any; null to take no connections
      * @param advertised where others reach it; empty for the bound address
      * @param cluster name, empty for none
+     * @param protocol the newest version to speak; older ones are offered behind it
+     * @param admission judges memberships; null in a cluster without invitations
      */
     public record Settings(
             @Nullable Endpoint bind,
@@ -122,7 +137,19 @@ public final class QuicEndpoint {
             String cluster,
             @Nullable ClusterSecret secret,
             String software,
-            String protocol) {}
+            String protocol,
+            @Nullable Admission admission) {
+        public Settings(
+                @Nullable Endpoint bind,
+                List<Endpoint> advertised,
+                Role role,
+                String cluster,
+                @Nullable ClusterSecret secret,
+                String software,
+                String protocol) {
+            this(bind, advertised, role, cluster, secret, software, protocol, null);
+        }
+    }
 
     private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Patience patience, int maxTaken) {
         this.vertx = (VertxInternal) vertx;
@@ -131,7 +158,8 @@ public final class QuicEndpoint {
         this.patience = patience;
         this.maxTaken = maxTaken;
         this.loop = this.vertx.createEventLoopContext();
-        this.greeting = new Greeting(this, settings);
+        this.gate = new Gate(identity.nodeId(), settings);
+        this.greeting = new Greeting(this, settings, gate);
         this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
     }
 
@@ -162,7 +190,7 @@ public final class QuicEndpoint {
     private void ping() {
         noticeSleep();
         long now = System.nanoTime();
-        for (PeerConnection peer : List.copyOf(connections)) {
+        for (QuicPeer peer : List.copyOf(connections)) {
             if (peer.isUsed(now, patience.unused().toNanos())) {
                 peer.say(new Frame.Ping());
             }
@@ -191,7 +219,8 @@ public final class QuicEndpoint {
     private Future<Void> start() {
         KeyCertOptions keys = KeyCertOptions.wrap(new OwnKey(identity));
         TrustOptions trust = TrustOptions.wrap(new SelfSignedTrustManager());
-        List<String> protocols = List.of(settings.protocol(), Greeting.VERSION_PROTOCOL);
+        var protocols = new ArrayList<>(Protocol.offer(settings.protocol()));
+        protocols.add(Greeting.VERSION_PROTOCOL);
         var clientConfig = new QuicClientConfig();
         int payloadBytes = payloadBytes();
         tune(clientConfig.getTransportConfig(), payloadBytes);
@@ -266,14 +295,12 @@ public final class QuicEndpoint {
         }
     }
 
-    Vertx vertx() {
+    @Override
+    public Vertx vertx() {
         return vertx;
     }
 
-    public NodeId nodeId() {
-        return identity.nodeId();
-    }
-
+    @Override
     public Identity identity() {
         return identity;
     }
@@ -283,7 +310,7 @@ public final class QuicEndpoint {
         return bound;
     }
 
-    /** Where others reach this process: what was advertised, or else the bound address. */
+    @Override
     public List<Endpoint> advertised() {
         if (settings.bind() == null) {
             return List.of();
@@ -294,11 +321,6 @@ public final class QuicEndpoint {
         return settings.advertised().stream()
                 .map(endpoint -> endpoint.port() == 0 ? new Endpoint(endpoint.host(), bound.port()) : endpoint)
                 .toList();
-    }
-
-    /** This process as others should know it. */
-    public Contact contact() {
-        return new Contact(nodeId(), advertised());
     }
 
     List<Endpoint> busMembers() {
@@ -318,7 +340,7 @@ public final class QuicEndpoint {
         return new Beside(vertx, loop.nettyEventLoop(), verticle);
     }
 
-    /** Gives all streams of a kind to the handler, on the current context. One handler a kind. */
+    @Override
     public void onStream(StreamKind kind, Consumer<FrameStream> handler) {
         Context owner = vertx.getOrCreateContext();
         loop.runOnContext(_ -> {
@@ -328,31 +350,80 @@ public final class QuicEndpoint {
         });
     }
 
-    /** Tells of each new connection, on the current context. */
+    @Override
     public void onPeer(Consumer<PeerConnection> listener) {
         Context owner = vertx.getOrCreateContext();
         peerListeners.add(peer -> owner.runOnContext(_ -> listener.accept(peer)));
     }
 
-    /** Tells of each connection that is gone, on the current context. */
+    @Override
     public void onPeerLost(Consumer<PeerConnection> listener) {
         Context owner = vertx.getOrCreateContext();
         lossListeners.add(peer -> owner.runOnContext(_ -> listener.accept(peer)));
     }
 
-    /** A connection to the contact, an open one if there is one; its addresses are tried in order. */
+    @Override
+    public Future<PeerConnection> connect(NodeId id) {
+        return onLoop(() -> reach(id, addressBook.get(id)).map(peer -> peer));
+    }
+
+    @Override
     public Future<PeerConnection> connect(Contact contact) {
+        return onLoop(() -> reach(contact.id(), contact).map(peer -> peer));
+    }
+
+    private Future<QuicPeer> reach(NodeId id, @Nullable Contact hint) {
+        noticeSleep();
+        QuicPeer known = peers.get(id);
+        if (known != null && known.isOpen()) {
+            return Future.succeededFuture(known);
+        }
+        return hint == null
+                ? Future.failedFuture(
+                        new PeerRefusedException(ErrorCode.LOST, "no address of " + id.toShortHex() + " is known."))
+                : tryInOrder(hint, 0);
+    }
+
+    @Override
+    public void introduce(Contact contact) {
+        loop.runOnContext(_ -> remember(contact));
+    }
+
+    private void remember(Contact contact) {
+        addressBook.putLast(contact.id(), contact);
+        if (addressBook.size() > MAX_ADDRESS_BOOK) {
+            addressBook.pollFirstEntry();
+        }
+    }
+
+    @Override
+    public Future<List<PeerConnection>> connected() {
+        return onLoop(() -> Future.succeededFuture(List.copyOf(peers.values())));
+    }
+
+    @Override
+    public Future<Void> readmit() {
         return onLoop(() -> {
-            noticeSleep();
-            PeerConnection known = peers.get(contact.id());
-            if (known != null && known.isOpen()) {
-                return Future.succeededFuture(known);
+            for (QuicPeer peer : List.copyOf(connections)) {
+                try {
+                    if (peer.said().introduction().membership().hasRemaining()) {
+                        peer.admit(
+                                gate.judge(peer.id(), peer.said(), Greeting.remote(peer.connection()), peer.isGuest()));
+                    }
+                } catch (PeerRefusedException refused) {
+                    peer.admit(new Gate.Pass(Right.GUEST, false));
+                    closed(peer);
+                }
             }
-            return tryInOrder(contact, 0);
+            return Future.succeededFuture();
         });
     }
 
-    private Future<PeerConnection> tryInOrder(Contact contact, int index) {
+    Set<StreamKind> takenKinds() {
+        return acceptors.keySet();
+    }
+
+    private Future<QuicPeer> tryInOrder(Contact contact, int index) {
         Endpoint target = contact.endpoints().get(index);
         return dial(target)
                 .compose(peer -> peer.id().equals(contact.id())
@@ -366,14 +437,21 @@ public final class QuicEndpoint {
                         : Future.failedFuture(failure));
     }
 
-    /** A connection to whoever answers at the address. */
+    @Override
     public Future<PeerConnection> connect(Endpoint target) {
-        return onLoop(() -> dial(target));
+        NodeId named = target.peer();
+        return named != null ? connect(named) : onLoop(() -> dial(target).map(peer -> peer));
     }
 
-    private Future<PeerConnection> dial(Endpoint target) {
+    @Override
+    public Future<PeerConnection> connectAsGuest(Endpoint target) {
+        return onLoop(() -> dial(Objects.requireNonNull(client), target, settings.secret(), true)
+                .map(peer -> peer));
+    }
+
+    private Future<QuicPeer> dial(Endpoint target) {
         noticeSleep();
-        Future<PeerConnection> pending = dialing.get(target);
+        Future<QuicPeer> pending = dialing.get(target);
         if (pending != null && !(pending.succeeded() && !pending.result().isOpen())) {
             return pending;
         }
@@ -381,23 +459,24 @@ public final class QuicEndpoint {
         if (dialer == null) {
             return Future.failedFuture(new IllegalStateException("the endpoint is not open"));
         }
-        Promise<PeerConnection> connected = loop.promise();
+        Promise<QuicPeer> connected = loop.promise();
         dialing.put(target, connected.future());
         connected.future().onFailure(_ -> dialing.remove(target, connected.future()));
         ClusterSecret secret = settings.secret();
-        dial(dialer, target, secret)
+        dial(dialer, target, secret, false)
                 .recover(failure -> secret != null
                                 && secret.readings().size() > 1
                                 && failure instanceof PeerRefusedException refused
                                 && refused.code() == ErrorCode.SECRET
-                        ? dial(dialer, target, secret.readings().getLast())
+                        ? dial(dialer, target, secret.readings().getLast(), false)
                         : Future.failedFuture(failure))
                 .onComplete(connected);
         return connected.future();
     }
 
-    private Future<PeerConnection> dial(UdpTuning.Client dialer, Endpoint target, @Nullable ClusterSecret secret) {
-        Promise<PeerConnection> connected = loop.promise();
+    private Future<QuicPeer> dial(
+            UdpTuning.Client dialer, Endpoint target, @Nullable ClusterSecret secret, boolean guest) {
+        Promise<QuicPeer> connected = loop.promise();
         dialer.connect(SocketAddress.inetSocketAddress(target.port(), target.host()))
                 .onFailure(failure -> connected.tryFail(new PeerRefusedException(
                         ErrorCode.LOST,
@@ -405,7 +484,7 @@ public final class QuicEndpoint {
                                 + ". Is it running, and can its UDP port be reached from here?")))
                 .onSuccess(connection -> {
                     dialer.made(connection);
-                    greeting.greet(connection, target, secret, connected);
+                    greeting.greet(connection, target, secret, guest, connected);
                 });
         return connected.future();
     }
@@ -420,7 +499,7 @@ public final class QuicEndpoint {
         }
         taken++;
         long timer = vertx.setTimer(Greeting.HELLO_TIMEOUT.toMillis(), _ -> connection.close());
-        var holder = new PeerConnection[1];
+        var holder = new QuicPeer[1];
         connection.streamHandler(stream -> {
             stream.pause();
             openedByPeer(connection, id, stream, holder, timer);
@@ -436,7 +515,7 @@ public final class QuicEndpoint {
 
     /** Reads the stream's kind, one byte for all kinds there are, and hands the rest on. */
     private void openedByPeer(
-            QuicConnection connection, NodeId id, QuicStream stream, @Nullable PeerConnection[] holder, long timer) {
+            QuicConnection connection, NodeId id, QuicStream stream, @Nullable QuicPeer[] holder, long timer) {
         // A peer may withdraw a stream before its first byte is read, which is no error here.
         stream.exceptionHandler(failure -> LOG.debug("a new stream of {}: {}", id.toShortHex(), failure.toString()));
         stream.handler(first -> {
@@ -449,7 +528,7 @@ public final class QuicEndpoint {
                 return;
             }
             Buffer rest = first.slice(1, first.length());
-            PeerConnection peer = holder[0];
+            QuicPeer peer = holder[0];
             if (peer == null) {
                 if (kind == StreamKind.CONTROL) {
                     greeting.readHello(connection, id, stream, rest, holder, timer);
@@ -463,17 +542,23 @@ public final class QuicEndpoint {
         stream.resume();
     }
 
-    private void handOver(PeerConnection peer, StreamKind kind, QuicStream stream, Buffer rest) {
+    private void handOver(QuicPeer peer, StreamKind kind, QuicStream stream, Buffer rest) {
         Acceptor acceptor = acceptors.get(kind);
-        if (acceptor == null) {
-            stream.write(Buffer.buffer(FrameEncoder.toBytes(new Frame.Refused(
-                    ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind))));
+        if (acceptor == null || !peer.right().includes(Right.toOpen(kind))) {
+            var refusal = acceptor == null
+                    ? new Frame.Refused(
+                            ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind)
+                    : new Frame.Refused(
+                            ErrorCode.NOT_ALLOWED,
+                            "this needs the right '" + Right.toOpen(kind).text() + "', and this machine has '"
+                                    + peer.right().text() + "'. Ask the swarm's owner for another invitation.");
+            stream.write(Buffer.buffer(FrameEncoder.toBytes(refusal)));
             stream.end();
             stream.abort(0);
             return;
         }
         stream.pause();
-        var frames = new FrameStream(peer, kind, stream, acceptor.owner());
+        var frames = new QuicFrames(peer, kind, stream, acceptor.owner());
         frames.begin(rest);
         acceptor.owner().runOnContext(_ -> acceptor.handler().accept(frames));
     }
@@ -481,24 +566,31 @@ public final class QuicEndpoint {
     // -------------------------------------------------------------------------------------------------- peers
 
     /** The hello is done. On the event loop. */
-    void established(PeerConnection peer) {
+    void established(QuicPeer peer) {
         connections.add(peer);
-        PeerConnection before = peers.get(peer.id());
-        if (before == null || !before.isOpen()) {
-            peers.put(peer.id(), peer);
-        }
+
         if (peer.isOutgoing()) {
             peer.connection().streamHandler(stream -> {
                 stream.pause();
-                openedByPeer(peer.connection(), peer.id(), stream, new PeerConnection[] {peer}, -1);
+                openedByPeer(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}, -1);
             });
             peer.connection().closeHandler(_ -> lost(peer));
+        }
+        if (peer.isGuest()) {
+            return;
+        }
+        QuicPeer before = peers.get(peer.id());
+        if (before == null || !before.isOpen()) {
+            peers.put(peer.id(), peer);
+        }
+        if (peer.isReachable()) {
+            remember(peer.contact());
         }
         LOG.debug("connected with {}", peer);
         peerListeners.forEach(listener -> listener.accept(peer));
     }
 
-    private void lost(PeerConnection peer) {
+    private void lost(QuicPeer peer) {
         peer.markClosed();
         connections.remove(peer);
         if (peers.remove(peer.id(), peer) || fromBeforeSleep.remove(peer) && !peers.containsKey(peer.id())) {
@@ -508,8 +600,14 @@ public final class QuicEndpoint {
         dialing.values().removeIf(pending -> pending.succeeded() && pending.result() == peer);
     }
 
-    Future<FrameStream> openStream(PeerConnection peer, StreamKind kind, Context owner) {
+    Future<FrameStream> openStream(QuicPeer peer, StreamKind kind, Context owner) {
         Promise<FrameStream> opened = ((ContextInternal) owner).promise();
+        if (!peer.right().includes(Right.toServe(kind))) {
+            opened.fail(new PeerRefusedException(
+                    ErrorCode.NOT_ALLOWED,
+                    peer + " lacks the right '" + Right.toServe(kind).text() + "'."));
+            return opened.future();
+        }
         loop.runOnContext(_ -> peer.connection()
                 .openStream()
                 .onFailure(failure -> opened.tryFail(new PeerRefusedException(
@@ -517,16 +615,16 @@ public final class QuicEndpoint {
                 .onSuccess(stream -> {
                     stream.pause();
                     stream.write(Buffer.buffer(new byte[] {(byte) kind.number()}));
-                    opened.tryComplete(new FrameStream(peer, kind, stream, owner));
+                    opened.tryComplete(new QuicFrames(peer, kind, stream, owner));
                 }));
         return opened.future();
     }
 
-    Future<Void> close(PeerConnection peer) {
+    Future<Void> close(QuicPeer peer) {
         return onLoop(() -> closed(peer));
     }
 
-    private static Future<Void> closed(PeerConnection peer) {
+    private static Future<Void> closed(QuicPeer peer) {
         peer.markClosed(); // from now on, whether the other side has heard it or not
         return peer.connection().close();
     }

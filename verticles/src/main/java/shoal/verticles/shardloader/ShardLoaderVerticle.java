@@ -42,7 +42,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.ModelLibraries;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
@@ -56,7 +56,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
     private static final long PROGRESS_MILLIS = 1_000;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -70,7 +70,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** Layers of a file. */
     private record Loaded(Hash256 piecesRoot, LayerRange layers) {}
 
-    public ShardLoaderVerticle(QuicEndpoint endpoint, CommandBus bus, Profile profile, ShardStore store) {
+    public ShardLoaderVerticle(Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

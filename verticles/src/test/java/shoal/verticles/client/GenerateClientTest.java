@@ -30,8 +30,8 @@ import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Coordinators that answer as the test says: one is lost in the middle of an answer, and another one goes on, or does not. */

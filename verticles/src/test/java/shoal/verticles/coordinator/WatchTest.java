@@ -36,7 +36,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** A coordinator's watch and a node's guard, over real sockets and a path that is slow or cut. */

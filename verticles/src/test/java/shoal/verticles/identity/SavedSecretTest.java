@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
-import shoal.verticles.quic.PeerRefusedException;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** One secret in the forms in which editors save it, beside peers that take the file's bytes as earlier versions do. */

@@ -50,7 +50,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** The second half of a model's file is held back: its first layers compute meanwhile, and the tokens are those of a whole one. */

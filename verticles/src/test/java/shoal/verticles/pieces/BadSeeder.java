@@ -16,7 +16,7 @@ import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Says it has a whole file, gives its right metadata, and then does one thing that no seeder should. */

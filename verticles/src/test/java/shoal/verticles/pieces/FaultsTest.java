@@ -38,8 +38,8 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Local;
 import shoal.verticles.path.UdpPath;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.PeerConnection;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 
 /** What a network, a disk and other people do: transfers by real QUIC that have to survive it. */
 class FaultsTest {

@@ -15,7 +15,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.quic.FrameStream;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
 
 /**

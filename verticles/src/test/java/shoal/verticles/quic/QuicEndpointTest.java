@@ -34,6 +34,9 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 
 /** Two real endpoints on loopback. */
 class QuicEndpointTest {
@@ -114,9 +117,9 @@ class QuicEndpointTest {
 
     @Test
     void anotherVersionIsToldApart() {
-        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, "shoal/2");
+        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, "shoal/99");
         QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        refused(ErrorCode.VERSION, "speaks shoal/2", client.connect(server.bound()));
+        refused(ErrorCode.VERSION, "speaks shoal/99", client.connect(server.bound()));
     }
 
     @Test
@@ -266,7 +269,7 @@ class QuicEndpointTest {
         var lost = new CountDownLatch(1);
         client.onPeerLost(_ -> lost.countDown());
         PeerConnection peer = await(client.connect(server.bound()));
-        told.get(10, TimeUnit.SECONDS).say(peer.welcome());
+        ((QuicPeer) told.get(10, TimeUnit.SECONDS)).say(peer.welcome());
         assertTrue(lost.await(10, TimeUnit.SECONDS));
         assertFalse(peer.isOpen());
     }

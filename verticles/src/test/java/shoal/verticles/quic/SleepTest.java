@@ -15,6 +15,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.PeerConnection;
 
 @Timeout(60)
 class SleepTest {

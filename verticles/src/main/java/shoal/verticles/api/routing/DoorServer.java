@@ -20,8 +20,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 
 /**
  * Takes requests that other coordinators of the cluster hand on, and puts them to this one's own HTTP server: what is checked there is
@@ -33,7 +33,7 @@ public final class DoorServer {
 
     private static final int MAX_REQUESTS = 65_536;
 
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final Profile profile;
     private final @Nullable String key;
     private final IntSupplier port;
@@ -44,7 +44,7 @@ public final class DoorServer {
      * @param key of the own HTTP server, null for none
      * @param port of it, once it listens
      */
-    public DoorServer(Vertx vertx, QuicEndpoint endpoint, Profile profile, @Nullable String key, IntSupplier port) {
+    public DoorServer(Vertx vertx, Peers endpoint, Profile profile, @Nullable String key, IntSupplier port) {
         this.endpoint = endpoint;
         this.profile = profile;
         this.key = key;
@@ -61,7 +61,8 @@ public final class DoorServer {
     }
 
     /** Who asked another coordinator, which handed the request on to this one; null for a request of this one's own. */
-    @Nullable String user(HttpServerRequest request) {
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -77,7 +78,7 @@ public final class DoorServer {
         stream.onFrame(frame -> {
             switch (frame) {
                 case Frame.DoorAsk ask -> {
-                    if (!stream.peer().isCoordinatorOf(cluster.name(), cluster.secretFile() != null)) {
+                    if (!stream.peer().isCoordinatorOf(cluster.name())) {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
                     } else if (!isTaken(ask)) {

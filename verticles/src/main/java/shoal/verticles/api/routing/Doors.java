@@ -31,8 +31,8 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.quic.FrameStream;
-import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -53,7 +53,7 @@ public final class Doors {
     private static final int MAX_MODELS_EACH = 64;
 
     private final Vertx vertx;
-    private final QuicEndpoint endpoint;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Map<NodeId, Long> silentSince = new LinkedHashMap<>();
@@ -64,7 +64,7 @@ public final class Doors {
     /** A model that another coordinator serves. */
     record Served(ModelCard card, Contact coordinator) {}
 
-    public Doors(Vertx vertx, QuicEndpoint endpoint, CommandBus bus, Profile profile) {
+    public Doors(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;

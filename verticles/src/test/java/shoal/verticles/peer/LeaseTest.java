@@ -1,4 +1,4 @@
-package shoal.verticles.quic;
+package shoal.verticles.peer;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;

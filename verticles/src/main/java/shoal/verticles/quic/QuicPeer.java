@@ -13,95 +13,132 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Introduction;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 
-/** A connection whose hello is done: the peer's id is proven by its certificate, the rest is its own word. */
-public final class PeerConnection {
+/** A QUIC connection whose hello is done. */
+final class QuicPeer implements PeerConnection {
     private final QuicEndpoint endpoint;
     private final QuicConnection connection;
     private final NodeId id;
-    private final Role role;
-    private final String cluster;
+    private final Said said;
+    private final Protocol protocol;
     private final Endpoint remote;
-    private final List<Endpoint> endpoints;
     private final boolean outgoing;
+    private final boolean guest;
+    private volatile Gate.Pass pass;
     private volatile boolean open = true;
     private volatile Frame.@Nullable Welcome welcome;
     private final AtomicInteger openStreams = new AtomicInteger();
     private volatile long usedNanos = System.nanoTime();
     private @Nullable QuicStream control;
 
-    PeerConnection(
+    /** What a hello and a welcome both say. */
+    record Said(Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof, Introduction introduction) {}
+
+    QuicPeer(
             QuicEndpoint endpoint,
             QuicConnection connection,
             NodeId id,
-            Role role,
-            String cluster,
+            Said said,
+            Gate.Pass pass,
             Endpoint remote,
-            List<Endpoint> endpoints,
-            boolean outgoing) {
+            boolean outgoing,
+            boolean guest) {
         this.endpoint = endpoint;
         this.connection = connection;
         this.id = id;
-        this.role = role;
-        this.cluster = cluster;
+        this.said = said;
+        this.pass = pass;
+        this.protocol = Greeting.protocol(connection);
         this.remote = remote;
-        this.endpoints = endpoints;
         this.outgoing = outgoing;
+        this.guest = guest;
     }
 
+    @Override
+    public Protocol protocol() {
+        return protocol;
+    }
+
+    @Override
+    public boolean has(Feature feature) {
+        return said.introduction().has(feature);
+    }
+
+    @Override
+    public Right right() {
+        return pass.right();
+    }
+
+    @Override
+    public boolean isTrusted() {
+        return pass.trusted();
+    }
+
+    Said said() {
+        return said;
+    }
+
+    void admit(Gate.Pass now) {
+        pass = now;
+    }
+
+    /** Whether the connection was made on the side, by {@link QuicEndpoint#connectAsGuest}. */
+    boolean isGuest() {
+        return guest;
+    }
+
+    @Override
     public NodeId id() {
         return id;
     }
 
+    @Override
     public Role role() {
-        return role;
+        return said.role();
     }
 
+    @Override
     public String cluster() {
-        return cluster;
+        return said.cluster();
     }
 
-    /**
-     * Whether it may act as a coordinator of the cluster.
-     *
-     * @param hasSecret whether who connects must have proven the cluster's secret; without one, only this machine is trusted
-     */
-    public boolean isCoordinatorOf(String cluster, boolean hasSecret) {
-        String host = remote().host();
-        return (hasSecret || host.startsWith("127.") || host.equals("::1"))
-                && role == Role.COORDINATOR
-                && this.cluster.equals(cluster);
-    }
-
-    /** The address that packets come from. */
+    @Override
     public Endpoint remote() {
         return remote;
     }
 
-    /** Whether it takes connections, and so can be told to others. */
+    @Override
     public boolean isReachable() {
-        return !endpoints.isEmpty();
+        return !said.endpoints().isEmpty();
     }
 
-    /** Where others reach it. @throws IllegalStateException if it isn't {@link #isReachable} */
+    @Override
     public Contact contact() {
-        if (endpoints.isEmpty()) {
+        if (said.endpoints().isEmpty()) {
             throw new IllegalStateException(this + " takes no connections");
         }
-        return new Contact(id, endpoints);
+        return new Contact(id, said.endpoints());
     }
 
     void welcome(Frame.Welcome said) {
         welcome = said;
     }
 
-    /** What the peer said in answer to our hello; null on a connection that the peer made. */
+    @Override
     public Frame.@Nullable Welcome welcome() {
         return welcome;
     }
@@ -110,6 +147,7 @@ public final class PeerConnection {
         return outgoing;
     }
 
+    @Override
     public boolean isOpen() {
         return open;
     }
@@ -149,15 +187,12 @@ public final class PeerConnection {
         }
     }
 
-    /** Opens a stream that the current context owns. Its kind goes out with the first frame at the latest. */
+    @Override
     public Future<FrameStream> open(StreamKind kind) {
         return endpoint.openStream(this, kind, endpoint.vertx().getOrCreateContext());
     }
 
-    /**
-     * One question on a stream of its own, and its one answer. Fails with {@link PeerRefusedException} if the peer refuses,
-     * vanishes, or does not answer in time.
-     */
+    @Override
     public Future<Frame> ask(StreamKind kind, Frame question, Duration timeout) {
         Vertx vertx = endpoint.vertx();
         var answer = ((VertxInternal) vertx).<Frame>promise();
@@ -187,13 +222,13 @@ public final class PeerConnection {
         return answer.future();
     }
 
-    /** Closes the connection and all its streams. */
+    @Override
     public Future<Void> close() {
         return endpoint.close(this);
     }
 
     @Override
     public String toString() {
-        return role.text() + " " + id.toShortHex() + " at " + remote;
+        return role().text() + " " + id.toShortHex() + " at " + remote;
     }
 }

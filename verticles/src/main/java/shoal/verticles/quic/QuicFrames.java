@@ -26,16 +26,17 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
 
-/**
- * Frames both ways on one QUIC stream. Handlers run on the context that owns the stream: the one that opened it, or the one
- * that registered for its kind. Frames are held back until {@link #onFrame} is set.
- */
-public final class FrameStream {
-    private static final Logger LOG = LoggerFactory.getLogger(FrameStream.class);
+/** A stream of frames on one QUIC stream. */
+final class QuicFrames implements FrameStream {
+    private static final Logger LOG = LoggerFactory.getLogger(QuicFrames.class);
     private static final ByteBuffer NOWHERE = ByteBuffer.allocate(0);
 
-    private final PeerConnection peer;
+    private final QuicPeer peer;
     private final StreamKind kind;
     private final QuicStream stream;
     private final ChannelHandlerContext transport;
@@ -55,13 +56,13 @@ public final class FrameStream {
     private @Nullable Lease handled;
 
     /** Called on the stream's own event loop, with the stream paused. */
-    FrameStream(PeerConnection peer, StreamKind kind, QuicStream stream, Context owner) {
+    QuicFrames(QuicPeer peer, StreamKind kind, QuicStream stream, Context owner) {
         this.peer = peer;
         this.kind = kind;
         this.stream = stream;
         this.owner = (ContextInternal) owner;
         this.loop = Objects.requireNonNull(Vertx.currentContext(), "not on an event loop");
-        this.decoder = new FrameDecoder(kind, this::memory);
+        this.decoder = new FrameDecoder(kind, peer.protocol(), this::memory);
         peer.streamOpened();
         transport = ((QuicStreamInternal) stream).channelHandlerContext();
         transport.channel().config().setRecvByteBufAllocator(reading);
@@ -81,16 +82,17 @@ public final class FrameStream {
         begun = bytes.length() == 0 ? null : bytes.copy();
     }
 
+    @Override
     public PeerConnection peer() {
         return peer;
     }
 
-    /** Where handlers run. */
+    @Override
     public Context context() {
         return owner;
     }
 
-    /** Takes each frame as it comes; a frame's buffers are the taker's, but for those that are {@link #lendBulk lent}. */
+    @Override
     public FrameStream onFrame(Consumer<Frame> handler) {
         frames = handler;
         onLoop(() -> {
@@ -104,24 +106,24 @@ public final class FrameStream {
         return this;
     }
 
-    /** From now on the bytes of pieces lie in memory that is lent: they are valid until the handler returns, unless retained. */
+    @Override
     public FrameStream lendBulk() {
         lends = true;
         return this;
     }
 
-    /** What the bytes of the piece that is being handled lie in; null where they are the handler's. */
+    @Override
     public @Nullable Lease lease() {
         return handled;
     }
 
-    /** The peer has sent its last frame. */
+    @Override
     public FrameStream onEnd(Runnable handler) {
         end = handler;
         return this;
     }
 
-    /** The stream is gone, in whatever way; called once. */
+    @Override
     public FrameStream onClose(Runnable handler) {
         close = handler;
         if (closed) {
@@ -130,14 +132,14 @@ public final class FrameStream {
         return this;
     }
 
-    /** Queues small frames as one, so that they share a datagram: each costs both sides as much as 16 KB of a file. */
+    @Override
     public Future<Void> send(List<Frame> small) {
         ByteBuf all = PooledByteBufAllocator.DEFAULT.directBuffer();
         small.forEach(frame -> all.writeBytes(FrameEncoder.toBytes(frame)));
         return write(all);
     }
 
-    /** Queues a frame. The frame's bulk buffer must stay as it is until the future completes. */
+    @Override
     public Future<Void> send(Frame frame) {
         List<ByteBuffer> parts = FrameEncoder.encode(frame);
         ByteBuf head =
@@ -155,36 +157,39 @@ public final class FrameStream {
         return stream.write(BufferInternal.buffer(bytes));
     }
 
-    /** Whether so much is queued that the sender should wait for {@link #onDrain}. */
+    @Override
     public boolean isFull() {
         return stream.writeQueueFull();
     }
 
+    @Override
     public FrameStream onDrain(Runnable handler) {
         stream.drainHandler(_ -> onOwner(handler));
         return this;
     }
 
+    @Override
     public void pause() {
         stream.pause();
     }
 
+    @Override
     public void resume() {
         stream.resume();
     }
 
-    /** No further frame will be sent; the peer's may still come. */
+    @Override
     public Future<Void> end() {
         return stream.end();
     }
 
-    /** Sends a last frame that says why, and ends. */
+    @Override
     public void refuse(ErrorCode code, String message) {
         String bounded = Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS);
         send(new Frame.Refused(code, bounded)).onComplete(_ -> stream.end());
     }
 
-    /** Gives up both directions at once, and fails what waits to be sent. */
+    @Override
     public void reset() {
         stream.reset(0);
         stream.abort(0);

@@ -1,4 +1,4 @@
-package shoal.verticles.quic;
+package shoal.verticles.peer;
 
 import shoal.codec.wire.ErrorCode;
 

@@ -1,4 +1,4 @@
-package shoal.verticles.quic;
+package shoal.verticles.peer;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -20,7 +20,7 @@ public final class RoundTrips {
     private RoundTrips() {}
 
     /** Nanoseconds there and back, of those peers that answer; completes when all have answered or are given up. */
-    public static Future<Map<NodeId, Long>> measure(QuicEndpoint endpoint, List<Contact> peers) {
+    public static Future<Map<NodeId, Long>> measure(Peers endpoint, List<Contact> peers) {
         Map<NodeId, Long> best = new HashMap<>();
         var asking = new ArrayList<Future<?>>();
         for (Contact peer : peers) {

@@ -1,4 +1,4 @@
-package shoal.verticles.quic;
+package shoal.verticles.peer;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;

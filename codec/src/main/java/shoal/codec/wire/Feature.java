@@ -1,0 +1,37 @@
+package shoal.codec.wire;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** What a hello or welcome of {@link Protocol#V2} can announce. A reader passes over names that it does not know. */
+public enum Feature {
+    /** The sender wants a connection on the side, and accepts that it may have no rights on it. */
+    GUEST(null),
+    /** The sender takes envelopes on {@link StreamKind#COMMAND}. */
+    COMMANDS(StreamKind.COMMAND),
+    /** The sender belongs to a swarm with invitations, and takes {@link StreamKind#MEMBERS}. */
+    MEMBERS(StreamKind.MEMBERS),
+    /** The sender takes {@link StreamKind#RELAY}. */
+    RELAY(StreamKind.RELAY);
+
+    private final @Nullable StreamKind stream;
+
+    Feature(@Nullable StreamKind stream) {
+        this.stream = stream;
+    }
+
+    public String text() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** The features of a process that takes these kinds of streams. */
+    public static List<String> of(Set<StreamKind> taken) {
+        return Stream.of(values())
+                .filter(each -> each.stream != null && taken.contains(each.stream))
+                .map(Feature::text)
+                .toList();
+    }
+}

@@ -1,0 +1,46 @@
+package shoal.codec.wire;
+
+import java.util.Locale;
+
+/** What a peer may do in a swarm. Each right includes those before it; its place in this list is its number on the wire. */
+public enum Right {
+    /** The peer may redeem an invitation or ask for a relay. */
+    GUEST,
+    /** The peer takes part in the DHT, and fetches and hands out files. */
+    FILES,
+    /** The peer may ask the model. */
+    ASK,
+    /** The peer may be given layers, and so sees activations. */
+    COMPUTE,
+    /** The peer may place layers and take requests, and so sees text. */
+    COORDINATE;
+
+    public boolean includes(Right other) {
+        return compareTo(other) >= 0;
+    }
+
+    public String text() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** What a peer needs to open a stream of this kind. */
+    public static Right toOpen(StreamKind kind) {
+        return switch (kind) {
+            case CONTROL, MEMBERS, RELAY -> GUEST;
+            case DHT, PIECES, PUSH -> FILES;
+            case GENERATE, DOOR -> ASK;
+            case STAGE, COMMAND -> COMPUTE;
+            case WATCH, JOURNAL, PICTURE, REACH -> COORDINATE;
+        };
+    }
+
+    /** What a peer needs before a stream of this kind is opened to it, since the opener's data goes there. */
+    public static Right toServe(StreamKind kind) {
+        return switch (kind) {
+            case CONTROL, MEMBERS, RELAY -> GUEST;
+            case DHT, PIECES, PUSH, REACH -> FILES;
+            case STAGE, COMMAND, WATCH, PICTURE -> COMPUTE;
+            case GENERATE, DOOR, JOURNAL -> COORDINATE;
+        };
+    }
+}

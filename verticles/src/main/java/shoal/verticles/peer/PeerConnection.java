@@ -1,0 +1,69 @@
+package shoal.verticles.peer;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+
+/** A connection whose hello is done. The peer's id and right are proven; the rest is its own word. */
+public interface PeerConnection {
+    NodeId id();
+
+    Role role();
+
+    String cluster();
+
+    /** The newest version that both sides speak. */
+    Protocol protocol();
+
+    /** Whether the peer named the feature in its hello or welcome. */
+    boolean has(Feature feature);
+
+    /** In a cluster without memberships, every admitted peer has {@link Right#COORDINATE}. */
+    Right right();
+
+    /** Whether the peer has proven the secret or a membership, or runs on this machine. */
+    boolean isTrusted();
+
+    /** Whether it may act as a coordinator of the cluster. */
+    default boolean isCoordinatorOf(String cluster) {
+        return isTrusted()
+                && right().includes(Right.COORDINATE)
+                && role() == Role.COORDINATOR
+                && cluster().equals(cluster);
+    }
+
+    /** The address that packets come from. */
+    Endpoint remote();
+
+    /** Whether it takes connections, and so can be told to others. */
+    boolean isReachable();
+
+    /** Where others reach it. @throws IllegalStateException if it isn't {@link #isReachable} */
+    Contact contact();
+
+    /** What the peer said in answer to our hello; null on a connection that the peer made. */
+    Frame.@Nullable Welcome welcome();
+
+    boolean isOpen();
+
+    /** Opens a stream that the current context owns. Fails if the peer lacks the right to serve this kind. */
+    Future<FrameStream> open(StreamKind kind);
+
+    /**
+     * One question on a stream of its own, and its one answer. Fails with {@link PeerRefusedException} if the peer refuses,
+     * vanishes, or does not answer in time.
+     */
+    Future<Frame> ask(StreamKind kind, Frame question, Duration timeout);
+
+    /** Closes the connection and all its streams. */
+    Future<Void> close();
+}
