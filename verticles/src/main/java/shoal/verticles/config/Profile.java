@@ -124,15 +124,7 @@ public record Profile(
     public record Push(List<String> allow, String namePattern, String nameReplacement) {
         /** Who may push. @throws ProfileException for what is no node id */
         public Set<NodeId> allowed() {
-            var allowed = new LinkedHashSet<NodeId>();
-            for (String text : allow) {
-                try {
-                    allowed.add(NodeId.parse(text));
-                } catch (MalformedException noId) {
-                    throw new ProfileException("push.allow: " + noId.getMessage());
-                }
-            }
-            return allowed;
+            return nodeIds("push.allow", allow);
         }
 
         /** The name to store a pushed file under. @throws ProfileException if pattern or replacement are wrong */
@@ -174,7 +166,14 @@ public record Profile(
             boolean standby,
             int warmUpSeconds,
             @Nullable String mmproj,
-            int pictureTokens) {
+            int pictureTokens,
+            List<String> privateNodes) {
+
+        /** Empty if every node may see tokens. @throws ProfileException for what is no node id */
+        public Set<NodeId> privateNodeIds() {
+            return nodeIds("coordinator.privateNodes", privateNodes);
+        }
+
         public ActivationType activationType() {
             return switch (activations) {
                 case "f32" -> ActivationType.F32;
@@ -223,6 +222,18 @@ public record Profile(
     }
 
     public record Log(String level) {}
+
+    private static Set<NodeId> nodeIds(String key, List<String> texts) {
+        var ids = new LinkedHashSet<NodeId>();
+        for (String text : texts) {
+            try {
+                ids.add(NodeId.parse(text));
+            } catch (MalformedException noId) {
+                throw new ProfileException(key + ": " + noId.getMessage());
+            }
+        }
+        return ids;
+    }
 
     private static InetAddress address(String key, String host) {
         try {
