@@ -51,17 +51,11 @@ public final class WarmReceiver {
             await(vertx.deployVerticle(
                     new PieceFetcherVerticle(endpoint, store, bus, profile, List.of(Endpoint.parse(arguments[0])))));
             var first = new AtomicLong();
-            bus.listen(
-                    Addresses.PIECES_VERIFIED,
-                    Local.PiecesVerified.class,
-                    _ -> first.compareAndSet(0, System.nanoTime()));
+            bus.listen(Addresses.PIECES_VERIFIED, _ -> first.compareAndSet(0, System.nanoTime()));
             for (String hash : Arrays.asList(arguments).subList(2, arguments.length)) {
                 first.set(0);
                 long start = System.nanoTime();
-                await(bus.ask(
-                        Addresses.FETCH,
-                        new Local.FetchFile(Hash256.parse(hash), hash, List.of()),
-                        Local.FileFetched.class));
+                await(bus.ask(Addresses.FETCH, new Local.FetchFile(Hash256.parse(hash), hash, List.of())));
                 long end = System.nanoTime();
                 System.out.printf(Locale.ROOT, "%.3f %.3f%n", (first.get() - start) / 1e6, (end - start) / 1e6);
             }

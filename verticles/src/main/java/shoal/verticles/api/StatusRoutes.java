@@ -21,20 +21,20 @@ record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMe
     }
 
     private void nodes(RoutingContext request) {
-        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class)
+        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
                 .onFailure(request::fail)
                 .onSuccess(state -> Replies.write(request, 200, SwarmPages.nodes(state)));
     }
 
     private void plan(RoutingContext request) {
-        bus.ask(Addresses.PLAN, SwarmPages.askPlan(request), Local.PlanTold.class)
+        bus.ask(Addresses.PLAN, SwarmPages.askPlan(request))
                 .onFailure(request::fail)
                 .onSuccess(plan -> Replies.write(request, 200, SwarmPages.plan(plan)));
     }
 
     private void proof(RoutingContext request) {
         bodies.read(request)
-                .compose(body -> bus.ask(Addresses.PROOF, SwarmPages.askProof(body), Local.Proof.class))
+                .compose(body -> bus.ask(Addresses.PROOF, SwarmPages.askProof(body)))
                 .onFailure(request::fail)
                 .onSuccess(proof -> Replies.write(request, 200, SwarmPages.proof(proof)));
     }
@@ -50,7 +50,7 @@ record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMe
     }
 
     private void metrics(RoutingContext request) {
-        bus.ask(Addresses.WORK, new Local.AskWork(), Local.Work.class)
+        bus.ask(Addresses.WORK, new Local.AskWork())
                 .onFailure(request::fail)
                 .onSuccess(work -> request.response()
                         .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

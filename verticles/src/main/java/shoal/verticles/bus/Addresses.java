@@ -1,131 +1,142 @@
 package shoal.verticles.bus;
 
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
 
-/** The event bus's addresses. Those under {@code local.} are heard within the process only. */
+/** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
+    /** An address within the process at which one verticle answers each question {@code Q} with an {@code A}. */
+    public record Ask<Q, A>(String name) {}
+
+    /** An address within the process at which any number of listeners hear news {@code N}. */
+    public record Topic<N>(String name) {}
+
     /** Broadcast envelopes: SHARD_LOADED, SHARD_PROGRESS. */
     public static final String BROADCAST = "shoal.broadcast";
 
-    /** {@link Local.FetchFile} → {@link Local.FileFetched}; answered by the piece fetcher. */
-    public static final String FETCH = "local.fetch";
+    /** The piece fetcher answers once the file is verified and stored. */
+    public static final Ask<Local.FetchFile, Local.FileFetched> FETCH = new Ask<>("local.fetch");
 
-    /** {@link Local.FetchProgress}, published by the piece fetcher a few times a second. */
-    public static final String FETCH_PROGRESS = "local.fetch-progress";
+    /** The piece fetcher publishes it a few times a second. */
+    public static final Topic<Local.FetchProgress> FETCH_PROGRESS = new Topic<>("local.fetch-progress");
 
-    /** {@link Local.FetchBegun}, published by the piece fetcher. */
-    public static final String FETCH_BEGUN = "local.fetch-begun";
+    /** The piece fetcher publishes it. */
+    public static final Topic<Local.FetchBegun> FETCH_BEGUN = new Topic<>("local.fetch-begun");
 
-    /** {@link Local.FetchFirst}, told to the piece fetcher. */
-    public static final String FETCH_FIRST = "local.fetch-first";
+    /** The piece fetcher listens. */
+    public static final Topic<Local.FetchFirst> FETCH_FIRST = new Topic<>("local.fetch-first");
 
-    /** {@link Local.PiecesVerified}, published by whoever stored pieces; heard by the piece server. */
-    public static final String PIECES_VERIFIED = "local.pieces-verified";
+    /** The verticle that stored the pieces publishes it; the piece server listens. */
+    public static final Topic<Local.PiecesVerified> PIECES_VERIFIED = new Topic<>("local.pieces-verified");
 
-    /** {@link Local.FileStored}, published when a whole file is in the store; heard by who seeds and announces it. */
-    public static final String FILE_STORED = "local.file-stored";
+    /** A whole file is in the store; the piece server then seeds and announces it. */
+    public static final Topic<Local.FileStored> FILE_STORED = new Topic<>("local.file-stored");
 
-    /** {@link Local.FileStored}, published by the piece server when it begins to hand out a whole file. */
-    public static final String FILE_SEEDED = "local.file-seeded";
+    /** The piece server has begun to seed a whole file. */
+    public static final Topic<Local.FileStored> FILE_SEEDED = new Topic<>("local.file-seeded");
 
-    /** {@link Local.FileStored}, published by the piece server when it hands out a whole file no longer, or not under this name. */
-    public static final String FILE_GONE = "local.file-gone";
+    /** The piece server no longer seeds a whole file, or not under this name. */
+    public static final Topic<Local.FileStored> FILE_GONE = new Topic<>("local.file-gone");
 
-    /** {@link Local.AskUpload} → {@link Local.UploadTurn}; answered by the piece server when the limits allow it. */
-    public static final String ASK_UPLOAD = "local.ask-upload";
+    /** The piece server answers when the upload limits allow it. */
+    public static final Ask<Local.AskUpload, Local.UploadTurn> ASK_UPLOAD = new Ask<>("local.ask-upload");
 
-    /** {@link Local.UploadSent}, told to the piece server after a turn. */
-    public static final String UPLOAD_SENT = "local.upload-sent";
+    /** The piece server expects it after each turn. */
+    public static final Topic<Local.UploadSent> UPLOAD_SENT = new Topic<>("local.upload-sent");
 
-    /** {@link Local.UploadLeft}, told to the piece server. */
-    public static final String UPLOAD_LEFT = "local.upload-left";
+    /** The piece server listens. */
+    public static final Topic<Local.UploadLeft> UPLOAD_LEFT = new Topic<>("local.upload-left");
 
-    /** {@link Local.FindProviders} → {@link Local.ProvidersFound}; answered by the DHT. */
-    public static final String FIND_PROVIDERS = "local.find-providers";
+    /** The DHT answers. */
+    public static final Ask<Local.FindProviders, Local.ProvidersFound> FIND_PROVIDERS =
+            new Ask<>("local.find-providers");
 
-    /** {@link Local.Announce}, sent to the DHT; answered with the number of nodes that keep the record. */
-    public static final String ANNOUNCE = "local.announce";
+    /** The DHT answers with the number of nodes that keep the record. */
+    public static final Ask<Local.Announce, Integer> ANNOUNCE = new Ask<>("local.announce");
 
-    /** {@link Local.Withdraw}, told to the DHT. */
-    public static final String WITHDRAW = "local.withdraw";
+    /** The DHT listens. */
+    public static final Topic<Local.Withdraw> WITHDRAW = new Topic<>("local.withdraw");
 
-    /** A {@code Command.LoadShard} → its result; answered by the shard loader. */
-    public static final String LOAD_SHARD = "local.load-shard";
+    /** The shard loader answers. */
+    public static final Ask<Command.LoadShard, Result.ShardReady> LOAD_SHARD = new Ask<>("local.load-shard");
 
-    /** A {@code Command.UnloadShard} → its result; answered by the shard loader. */
-    public static final String UNLOAD_SHARD = "local.unload-shard";
+    /** The shard loader answers. */
+    public static final Ask<Command.UnloadShard, Result.ShardDropped> UNLOAD_SHARD = new Ask<>("local.unload-shard");
 
-    /** A {@code Command.ExecuteTask} → its result; answered by the inference stage. */
-    public static final String EXECUTE_TASK = "local.execute-task";
+    /** The inference stage answers. */
+    public static final Ask<Command.ExecuteTask, Result.TaskAccepted> EXECUTE_TASK = new Ask<>("local.execute-task");
 
-    /** A {@code Command.Trace} → its result; answered by the inference stage. */
-    public static final String TRACE = "local.trace";
+    /** The inference stage answers. */
+    public static final Ask<Command.Trace, Result.Receipts> TRACE = new Ask<>("local.trace");
 
-    /** {@link Local.AskPlan} → {@link Local.PlanTold}; answered by the coordinator. */
-    public static final String PLAN = "local.plan";
+    /** The inference stage answers. */
+    public static final Ask<Command.StandBy, Result.StandsBy> STAND_BY = new Ask<>("local.stand-by");
 
-    /** {@link Local.AskProof} → {@link Local.Proof}; answered by the coordinator. */
-    public static final String PROOF = "local.proof";
+    /** The inference stage answers. */
+    public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
 
-    /** A {@code Command.Generate} → its result; answered by the coordinator. */
-    public static final String GENERATE = "local.generate";
+    /** The inference stage answers whether the stage was open. */
+    public static final Ask<Local.CloseStage, Boolean> CLOSE_STAGE = new Ask<>("local.close-stage");
 
-    /** {@link Local.OpenStage} → {@link Local.StageOpened}; answered by the inference stage. */
-    public static final String OPEN_STAGE = "local.open-stage";
+    /** The inference stage answers. */
+    public static final Ask<Local.AskLoaded, Local.Loaded> LOADED = new Ask<>("local.loaded");
 
-    /** {@link Local.CloseStage} → an empty answer; answered by the inference stage. */
-    public static final String CLOSE_STAGE = "local.close-stage";
+    /** The coordinator answers. */
+    public static final Ask<Local.AskPlan, Local.PlanTold> PLAN = new Ask<>("local.plan");
 
-    /** {@link Local.AskLoaded} → {@link Local.Loaded}; answered by the shard loader. */
-    public static final String LOADED = "local.loaded";
+    /** The coordinator answers. */
+    public static final Ask<Local.AskProof, Local.Proof> PROOF = new Ask<>("local.proof");
 
-    /** {@link Local.Step}, published by who takes one of the 19 steps from a file to a ready swarm. */
-    public static final String STEP = "local.step";
+    /** The coordinator answers when the generation has ended. */
+    public static final Ask<Command.Generate, Result.Generated> GENERATE = new Ask<>("local.generate");
 
-    /** {@link Local.SwarmReady}, published by the coordinator. */
-    public static final String SWARM_READY = "local.swarm-ready";
+    /** The coordinator publishes it. */
+    public static final Topic<Local.SwarmReady> SWARM_READY = new Topic<>("local.swarm-ready");
 
-    /** {@link Local.StartGeneration} → {@link Local.GenerationAccepted}, {@link Local.PromptTooLong} or {@link Local.GenerationNews.Broken}; answered by the coordinator. */
-    public static final String START_GENERATION = "local.start-generation";
+    /** The coordinator answers; the tokens follow at {@link #generation}. */
+    public static final Ask<Local.StartGeneration, Local.Admission> START_GENERATION =
+            new Ask<>("local.start-generation");
 
-    /** {@link Local.Tokenize} → {@link Local.Tokenized}; answered by the coordinator. */
-    public static final String TOKENIZE = "local.tokenize";
+    /** The coordinator answers. */
+    public static final Ask<Local.Tokenize, Local.Tokenized> TOKENIZE = new Ask<>("local.tokenize");
 
-    /** {@link Local.GenerationInherited} → true; answered by who tells clients. */
-    public static final String GENERATION_INHERITED = "local.generation-inherited";
+    /** The HTTP server answers true once it listens to the generation. */
+    public static final Ask<Local.GenerationInherited, Boolean> GENERATION_INHERITED =
+            new Ask<>("local.generation-inherited");
 
-    /** {@link Local.CancelGeneration}, told to the coordinator. */
-    public static final String CANCEL_GENERATION = "local.cancel-generation";
+    /** The coordinator listens. */
+    public static final Topic<Local.CancelGeneration> CANCEL_GENERATION = new Topic<>("local.cancel-generation");
 
-    /** {@link Local.Embed} to the coordinator; answered with {@link Local.Embedded}, {@link Local.PromptTooLong} or {@link Local.GenerationNews.Broken}. */
-    public static final String EMBED = "local.embed";
+    /** The coordinator answers. */
+    public static final Ask<Local.Embed, Local.EmbedOutcome> EMBED = new Ask<>("local.embed");
 
-    /** {@link Local.Waiting}, told by the coordinator. */
-    public static final String WAITING = "local.waiting";
+    /** The coordinator publishes it. */
+    public static final Topic<Local.Waiting> WAITING = new Topic<>("local.waiting");
 
-    /** {@link Local.AskSwarm} → {@link Local.SwarmState}; answered by the coordinator. */
-    public static final String SWARM_STATE = "local.swarm-state";
+    /** The coordinator answers. */
+    public static final Ask<Local.AskSwarm, Local.SwarmState> SWARM_STATE = new Ask<>("local.swarm-state");
 
-    /** {@link Local.AskWork} → {@link Local.Work}; answered by the coordinator. */
-    public static final String WORK = "local.work";
+    /** The coordinator answers. */
+    public static final Ask<Local.AskWork, Local.Work> WORK = new Ask<>("local.work");
 
-    /** {@link Local.MemberLost}, published when a process of the cluster is gone. */
-    public static final String MEMBER_LOST = "local.member-lost";
+    /** Each verticle publishes the milestones that it reaches. */
+    public static final Topic<Local.Reached> MILESTONE = new Topic<>("local.milestone");
 
-    /** {@link Local.DeviceLost}, published when this process can compute no more. */
-    public static final String DEVICE_LOST = "local.device-lost";
+    /** A process of the cluster is gone. */
+    public static final Topic<Local.MemberLost> MEMBER_LOST = new Topic<>("local.member-lost");
 
-    /** {@link Local.Leave} → whether the work was handed over; answered by the guard. */
-    public static final String LEAVE = "local.leave";
+    /** This process can no longer compute. */
+    public static final Topic<Local.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");
 
-    /** A {@code Command.StandBy} → its result; answered by the inference stage. */
-    public static final String STAND_BY = "local.stand-by";
+    /** The guard answers whether the work was handed over. */
+    public static final Ask<Local.Leave, Boolean> LEAVE = new Ask<>("local.leave");
 
     private Addresses() {}
 
-    /** Where {@link Local.GenerationNews} of one generation are told. */
-    public static String generation(String id) {
-        return "local.generation." + id;
+    /** The coordinator publishes the tokens and the end of one generation here. */
+    public static Topic<Local.GenerationNews> generation(String id) {
+        return new Topic<>("local.generation." + id);
     }
 
     /** Where a node takes envelopes that are meant for it. */

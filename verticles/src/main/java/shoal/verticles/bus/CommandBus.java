@@ -82,14 +82,14 @@ public final class CommandBus {
     // --------------------------------------------------------------------------------------- within the process
 
     /** Asks whoever answers at a local address; the answer takes as long as it takes. */
-    public <T> Future<T> ask(String address, Object question, Class<T> answer) {
+    public <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {
         var options = new DeliveryOptions()
                 .setLocalOnly(true)
                 .setCodecName(LocalCodec.NAME)
                 .setSendTimeout(Duration.ofDays(7).toMillis());
         return vertx.eventBus()
-                .request(address, question, options)
-                .map(message -> answer.cast(message.body()))
+                .<A>request(address.name(), question, options)
+                .map(message -> message.body())
                 .recover(failure -> Future.failedFuture(
                         failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.RECIPIENT_FAILURE
                                 ? new LocalFailure(messageOf(reply))
@@ -97,11 +97,11 @@ public final class CommandBus {
     }
 
     /** Answers at a local address. A failure's message becomes the asker's {@link LocalFailure}. */
-    public <T> void answerLocally(String address, Class<T> question, Function<T, ? extends Future<?>> handler) {
-        vertx.eventBus().localConsumer(address, message -> {
-            Future<?> answer;
+    public <Q, A> void answerLocally(Addresses.Ask<Q, A> address, Function<Q, Future<? extends A>> handler) {
+        vertx.eventBus().<Q>localConsumer(address.name(), message -> {
+            Future<? extends A> answer;
             try {
-                answer = handler.apply(question.cast(message.body()));
+                answer = handler.apply(message.body());
             } catch (RuntimeException failure) {
                 answer = Future.failedFuture(failure);
             }
@@ -111,14 +111,17 @@ public final class CommandBus {
     }
 
     /** Tells every listener at a local address. */
-    public void tell(String address, Object news) {
+    public <N> void tell(Addresses.Topic<N> address, N news) {
         vertx.eventBus()
-                .publish(address, news, new DeliveryOptions().setLocalOnly(true).setCodecName(LocalCodec.NAME));
+                .publish(
+                        address.name(),
+                        news,
+                        new DeliveryOptions().setLocalOnly(true).setCodecName(LocalCodec.NAME));
     }
 
     /** Hears what is told at a local address, until unregistered. */
-    public <T> MessageConsumer<?> listen(String address, Class<T> news, Consumer<T> handler) {
-        return vertx.eventBus().localConsumer(address, message -> handler.accept(news.cast(message.body())));
+    public <N> MessageConsumer<?> listen(Addresses.Topic<N> address, Consumer<N> handler) {
+        return vertx.eventBus().<N>localConsumer(address.name(), message -> handler.accept(message.body()));
     }
 
     private static String messageOf(Throwable failure) {

@@ -211,12 +211,8 @@ public sealed interface Local {
             String kernels)
             implements Local {}
 
-    /**
-     * One of the 19 steps on the way from a file at the rendezvous to a swarm that is ready.
-     *
-     * @param number 1..19
-     */
-    record Step(int number, String text) implements Local {}
+    /** This process has reached a milestone. @param text what happened, for a person to read */
+    record Reached(Milestone milestone, String text) implements Local {}
 
     /** A token has passed through every stage. */
     record SwarmReady(String model, List<StageOf> stages, List<StageOf> spares) implements Local {}
@@ -284,15 +280,18 @@ public sealed interface Local {
     /** An answer that another coordinator began is told here, from its first token on. @param form as it was begun with */
     record GenerationInherited(String id, String form, GenerationAccepted accepted) implements Local {}
 
+    /** The answer to a {@link StartGeneration}: the generation runs, or the coordinator refuses it. */
+    sealed interface Admission extends Local {}
+
     /** The generation runs. */
-    record GenerationAccepted(String model, Tokenized prompt) implements Local {
+    record GenerationAccepted(String model, Tokenized prompt) implements Admission {
         public int promptTokens() {
             return prompt.ids().size();
         }
     }
 
     /** The prompt leaves no room for an answer. */
-    record PromptTooLong(int promptTokens, int contextLength) implements Local {}
+    record PromptTooLong(int promptTokens, int contextLength) implements Admission, EmbedOutcome {}
 
     /** Asks for a prompt's tokens. The two flags apply to a text, as in {@code Tokenizer.encode}. */
     record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) implements Local {}
@@ -356,8 +355,11 @@ public sealed interface Local {
         }
     }
 
+    /** The answer to an {@link Embed}: the vectors, or the reason why there are none. */
+    sealed interface EmbedOutcome extends Local {}
+
     /** @param vectors as pooled, one for each input; a reranker's are its logits */
-    record Embedded(List<float[]> vectors, int tokens) implements Local {}
+    record Embedded(List<float[]> vectors, int tokens) implements EmbedOutcome {}
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
@@ -394,7 +396,7 @@ public sealed interface Local {
                 boolean exact)
                 implements GenerationNews {}
 
-        record Broken(ErrorCode code, String message) implements GenerationNews {}
+        record Broken(ErrorCode code, String message) implements GenerationNews, Admission, EmbedOutcome {}
     }
 
     /**

@@ -221,7 +221,6 @@ final class FetchCommand implements Callable<Integer> {
             }
             peer.bus.listen(
                     Addresses.FETCH_PROGRESS,
-                    Local.FetchProgress.class,
                     now -> progress.tell(now.name(), now.verifiedBytes(), now.size(), bytes(now.bytesBySource())));
             Main.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
@@ -238,7 +237,7 @@ final class FetchCommand implements Callable<Integer> {
             }
             Local.FileFetched fetched;
             try {
-                fetched = Blocking.await(peer.bus.ask(Addresses.FETCH, wish, Local.FileFetched.class));
+                fetched = Blocking.await(peer.bus.ask(Addresses.FETCH, wish));
             } finally {
                 progress.endLine();
             }

@@ -89,7 +89,6 @@ final class MagnetModel {
     private Path fetch(CommandPeer peer, List<Path> others, TransferProgress progress) {
         peer.bus.listen(
                 Addresses.FETCH_PROGRESS,
-                Local.FetchProgress.class,
                 now -> progress.tell(
                         Main.printable(now.name()),
                         now.verifiedBytes(),
@@ -102,7 +101,6 @@ final class MagnetModel {
         Blocking.await(peer.deploy(new PieceFetcherVerticle(
                 peer.endpoint, peer.store, peer.bus, peer.profile, link.peers(), web, () -> others)));
         var wish = new Local.FetchFile(link.infoHash().hash(), name, List.of());
-        return Blocking.await(peer.bus.ask(Addresses.FETCH, wish, Local.FileFetched.class))
-                .path();
+        return Blocking.await(peer.bus.ask(Addresses.FETCH, wish)).path();
     }
 }

@@ -163,14 +163,14 @@ final class SeedCommand implements Callable<Integer> {
 
     /** A file that is changed is handed out under its new hash, one that is deleted no longer: each time a line. */
     private void tellChanges(CommandPeer peer, Endpoint bound) {
-        peer.bus.listen(Addresses.FILE_SEEDED, Local.FileStored.class, file -> {
+        peer.bus.listen(Addresses.FILE_SEEDED, file -> {
             if (json) {
                 tellChange("seeding", file);
             } else {
                 tellLink(new InfoHash(file.infoHash()), file.name(), bound);
             }
         });
-        peer.bus.listen(Addresses.FILE_GONE, Local.FileStored.class, file -> {
+        peer.bus.listen(Addresses.FILE_GONE, file -> {
             if (json) {
                 tellChange("gone", file);
             } else {

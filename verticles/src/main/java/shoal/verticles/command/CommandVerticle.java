@@ -111,12 +111,12 @@ public final class CommandVerticle extends VerticleBase {
                                 .map(trip -> new Result.RoundTrip(
                                         trip.getKey(), TimeUnit.NANOSECONDS.toMicros(trip.getValue())))
                                 .toList()));
-            case Command.Trace trace -> bus.ask(Addresses.TRACE, trace, Result.Receipts.class);
-            case Command.LoadShard load -> bus.ask(Addresses.LOAD_SHARD, load, Result.ShardReady.class);
-            case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload, Result.ShardDropped.class);
-            case Command.ExecuteTask task -> bus.ask(Addresses.EXECUTE_TASK, task, Result.TaskAccepted.class);
-            case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand, Result.StandsBy.class);
-            case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate, Result.Generated.class);
+            case Command.Trace trace -> bus.ask(Addresses.TRACE, trace);
+            case Command.LoadShard load -> bus.ask(Addresses.LOAD_SHARD, load);
+            case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload);
+            case Command.ExecuteTask task -> bus.ask(Addresses.EXECUTE_TASK, task);
+            case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
+            case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate);
             case Command.ShardLoaded _, Command.ShardProgress _, Command.NodeReady _ ->
                 Future.failedFuture(
                         new IllegalArgumentException(command.name() + " is told to all, not asked of one."));
@@ -139,8 +139,7 @@ public final class CommandVerticle extends VerticleBase {
     private Future<List<Local.LoadedShard>> loaded() {
         return role != Role.NODE
                 ? Future.succeededFuture(List.of())
-                : bus.ask(Addresses.LOADED, new Local.AskLoaded(), Local.Loaded.class)
-                        .map(Local.Loaded::shards);
+                : bus.ask(Addresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
     }
 
     private Result capabilities(List<Local.LoadedShard> loaded) {

@@ -66,16 +66,14 @@ public final class CoordinatorVerticle extends VerticleBase {
         new EmbeddingRequests(vertx, upkeep.generations(), this::serving).start(bus);
         bus.answerLocally(
                 Addresses.SWARM_STATE,
-                Local.AskSwarm.class,
                 wish -> wish.machines()
                         ? status.machines().map(this::swarmState)
                         : Future.succeededFuture(swarmState(List.of())));
         bus.answerLocally(
                 Addresses.WORK,
-                Local.AskWork.class,
                 _ -> Future.succeededFuture(new Local.Work(upkeep.generations().work())));
-        bus.answerLocally(Addresses.PLAN, Local.AskPlan.class, wish -> upkeep.plan(wish.sequences()));
-        bus.answerLocally(Addresses.PROOF, Local.AskProof.class, wish -> {
+        bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
+        bus.answerLocally(Addresses.PROOF, wish -> {
             Requests.Serving serving = serving();
             return new Proving(upkeep.generations(), commands, profile)
                     .prove(serving.model(), serving.pipeline(), wish);

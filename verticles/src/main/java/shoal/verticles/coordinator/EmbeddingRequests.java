@@ -30,9 +30,9 @@ final class EmbeddingRequests {
     }
 
     void start(CommandBus bus) {
-        bus.answerLocally(Addresses.EMBED, Local.Embed.class, this::embed);
-        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
-        bus.listen(Addresses.CANCEL_GENERATION, Local.CancelGeneration.class, cancelled -> {
+        bus.answerLocally(Addresses.EMBED, this::embed);
+        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
+        bus.listen(Addresses.CANCEL_GENERATION, cancelled -> {
             Promise<Void> cancellation = cancellations.get(cancelled.id());
             if (cancellation != null) {
                 cancellation.tryComplete();
@@ -40,7 +40,7 @@ final class EmbeddingRequests {
         });
     }
 
-    private Future<Local> embed(Local.Embed request) {
+    private Future<Local.EmbedOutcome> embed(Local.Embed request) {
         if (!waitingReason.isEmpty()) {
             return notReady(waitingReason);
         }
@@ -64,7 +64,7 @@ final class EmbeddingRequests {
                 .andThen(_ -> cancellations.remove(request.id()));
     }
 
-    private Future<Local> submit(Model model, List<int[]> texts, int limit, Future<Void> cancelled) {
+    private Future<Local.EmbedOutcome> submit(Model model, List<int[]> texts, int limit, Future<Void> cancelled) {
         if (texts.getLast().length > limit) {
             return Future.succeededFuture(new Local.PromptTooLong(texts.getLast().length, limit));
         }
@@ -74,7 +74,7 @@ final class EmbeddingRequests {
                 : embeddings.submit(texts, cancelled);
     }
 
-    private static Future<Local> notReady(String reason) {
+    private static Future<Local.EmbedOutcome> notReady(String reason) {
         return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.NOT_READY, reason));
     }
 }

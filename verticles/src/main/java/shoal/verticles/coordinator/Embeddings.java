@@ -23,7 +23,7 @@ final class Embeddings {
     private final Map<Long, Waiting> waiting = new HashMap<>();
     private long nextRequest;
 
-    private record Waiting(Promise<Local> answer, int tokens) {}
+    private record Waiting(Promise<Local.EmbedOutcome> answer, int tokens) {}
 
     Embeddings(Vertx vertx, EmbeddingQueue queue, Consumer<Frame> firstStage) {
         this.firstStage = firstStage;
@@ -31,9 +31,9 @@ final class Embeddings {
     }
 
     /** Completes with {@link Local.Embedded} or {@link Local.GenerationNews.Broken}. */
-    Future<Local> submit(List<int[]> texts, Future<?> cancelled) {
+    Future<Local.EmbedOutcome> submit(List<int[]> texts, Future<?> cancelled) {
         long request = nextRequest++;
-        Promise<Local> answer = Promise.promise();
+        Promise<Local.EmbedOutcome> answer = Promise.promise();
         waiting.put(
                 request,
                 new Waiting(answer, texts.stream().mapToInt(text -> text.length).sum()));

@@ -129,7 +129,7 @@ final class Follower implements Watch.Listener {
 
     private void look() {
         var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        bus.ask(Addresses.FIND_PROVIDERS, key, Local.ProvidersFound.class)
+        bus.ask(Addresses.FIND_PROVIDERS, key)
                 .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()))
                 .onSuccess(found -> {
                     for (SignedRecord signed : found.records()) {

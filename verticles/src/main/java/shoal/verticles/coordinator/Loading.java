@@ -20,6 +20,7 @@ import shoal.codec.pipeline.Standing;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.peer.Peers;
 
 /** Has nodes load shards, and makes spares ready to take over. */
@@ -79,8 +80,10 @@ final class Loading {
         var load = new Command.LoadShard(
                 shard.index(), model.manifest().modelName(), shard.layers(), shard.piecesRoot(), model.fileSize(shard));
         bus.tell(
-                Addresses.STEP,
-                new Local.Step(5, "sent LOAD_SHARD { shard_id: " + shard.index() + " } to " + node.toShortHex()));
+                Addresses.MILESTONE,
+                new Local.Reached(
+                        Milestone.LOAD_SENT,
+                        "sent LOAD_SHARD { shard_id: " + shard.index() + " } to " + node.toShortHex()));
         return commands.ask(node, load, Result.ShardReady.class, LOAD_TIMEOUT)
                 .onSuccess(_ -> LOG.info(
                         "shard {} (layers {}) is loaded on {}", shard.index(), shard.layers(), node.toShortHex()));

@@ -30,6 +30,7 @@ import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 
 /** The nodes that could be given work: found in the DHT, or heard of when they say that they are up. One event loop. */
@@ -92,7 +93,7 @@ final class Members {
     /** Asks the DHT who is in the cluster, and those who are new what they can do. */
     private Future<Void> look() {
         var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        return bus.ask(Addresses.FIND_PROVIDERS, key, Local.ProvidersFound.class)
+        return bus.ask(Addresses.FIND_PROVIDERS, key)
                 .compose(providers -> {
                     var answers = new ArrayList<Future<?>>();
                     for (SignedRecord signed : providers.records()) {
@@ -124,7 +125,9 @@ final class Members {
                     } else if (answer.result().role().equals(Role.NODE.text())) {
                         known.put(id, answer.result());
                         watch.over(answer.result().contact());
-                        bus.tell(Addresses.STEP, new Local.Step(3, "node " + id.toShortHex() + " " + how));
+                        bus.tell(
+                                Addresses.MILESTONE,
+                                new Local.Reached(Milestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
                         LOG.info("{}: {}{}", how, answer.result().contact(), isAble(answer.result()) ? "" : outdated());
                         joined.accept(id);
                     }

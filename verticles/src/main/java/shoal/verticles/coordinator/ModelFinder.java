@@ -58,7 +58,7 @@ final class ModelFinder {
                 file.size(),
                 null);
         int stages = profile.coordinator().nodes();
-        return bus.ask(Addresses.FETCH, wish, Local.FileFetched.class)
+        return bus.ask(Addresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> isCut
                         ? Model.cut(
                                 fetched.path(),

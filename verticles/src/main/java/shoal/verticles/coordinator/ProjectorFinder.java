@@ -137,7 +137,7 @@ final class ProjectorFinder {
     private Future<Found> read(Model model, Frame.FileEntry file) {
         var wish = new Local.FetchFile(
                 file.piecesRoot(), file.name(), List.of(), new Local.Part.Header(), file.size(), null);
-        return bus.ask(Addresses.FETCH, wish, Local.FileFetched.class)
+        return bus.ask(Addresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     try (ModelFile start = ModelFile.openSparse(fetched.path(), Presence.ALL)) {
                         ProjectorConfig config = ProjectorConfig.of(start.header());

@@ -81,11 +81,11 @@ final class Requests {
     }
 
     void start() {
-        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
+        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         endpoint.onStream(StreamKind.GENERATE, this::serve);
-        bus.answerLocally(Addresses.GENERATE, Command.Generate.class, this::generate);
-        bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, this::startGeneration);
-        bus.answerLocally(Addresses.TOKENIZE, Local.Tokenize.class, wish -> {
+        bus.answerLocally(Addresses.GENERATE, this::generate);
+        bus.answerLocally(Addresses.START_GENERATION, this::startGeneration);
+        bus.answerLocally(Addresses.TOKENIZE, wish -> {
             Model model = serving.get().model();
             if (PictureChat.hasPictures(wish.prompt())) {
                 return pictures.read(model, wish.prompt())
@@ -94,7 +94,7 @@ final class Requests {
             return vertx.executeBlocking(
                     () -> model.tokenized(model.encode(wish.prompt(), wish.addSpecial(), wish.parseSpecial())));
         });
-        bus.listen(Addresses.CANCEL_GENERATION, Local.CancelGeneration.class, cancelled -> {
+        bus.listen(Addresses.CANCEL_GENERATION, cancelled -> {
             Told waiting = awaitingPictures.get(cancelled.id());
             if (waiting != null) {
                 waiting.failed(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
@@ -114,7 +114,7 @@ final class Requests {
 
     private void tellPlan(FrameStream stream, Frame.AskPlan wish) {
         Integer sequences = wish.sequences() == Frame.AskPlan.AS_CONFIGURED ? null : wish.sequences();
-        bus.ask(Addresses.PLAN, new Local.AskPlan(sequences), Local.PlanTold.class)
+        bus.ask(Addresses.PLAN, new Local.AskPlan(sequences))
                 .map(told -> new Frame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
                 .onSuccess(stream::send)
                 .onFailure(failure -> stream.refuse(ErrorCode.NOT_READY, String.valueOf(failure.getMessage())));
@@ -207,7 +207,7 @@ final class Requests {
     // ------------------------------------------------------------------------------------ within the process
 
     /** Completes with one of the answers that {@link Addresses#START_GENERATION} lists. */
-    private Future<Local> startGeneration(Local.StartGeneration request) {
+    private Future<Local.Admission> startGeneration(Local.StartGeneration request) {
         var clock = new AnswerClock(System.nanoTime());
         Serving now = serving.get();
         return PictureChat.hasPictures(request.prompt())
@@ -215,7 +215,7 @@ final class Requests {
                 : start(request, null, now, clock);
     }
 
-    private Future<Local> start(
+    private Future<Local.Admission> start(
             Local.StartGeneration request, @Nullable PictureChat chat, Serving now, AnswerClock clock) {
         Model model = now.model();
         int context = context(model);
@@ -258,8 +258,8 @@ final class Requests {
     }
 
     /** The scheduler takes the request by a task of this event loop, so it has decided when the next one runs. */
-    private Future<Local> decided(Told told, Local accepted) {
-        Promise<Local> decided = Promise.promise();
+    private Future<Local.Admission> decided(Told told, Local.Admission accepted) {
+        Promise<Local.Admission> decided = Promise.promise();
         vertx.runOnContext(_ -> {
             if (told.failure == null) {
                 decided.complete(accepted);
@@ -272,7 +272,8 @@ final class Requests {
     }
 
     /** Accepts the request once its pictures are decoded, so that its client is kept alive while the projector runs. */
-    private Future<Local> afterPictures(PictureChat chat, Told told, Local accepted, Runnable schedule) {
+    private Future<Local.Admission> afterPictures(
+            PictureChat chat, Told told, Local.Admission accepted, Runnable schedule) {
         Pictures.Held held = pictures.hold(chat);
         if (held == null) {
             return Future.succeededFuture(new Local.GenerationNews.Broken(
@@ -326,10 +327,7 @@ final class Requests {
         Frame.JournalBegun begun = answer.begun();
         var accepted =
                 new Local.GenerationAccepted(now.model().name(), now.model().tokenized(begun.prompt()));
-        bus.ask(
-                        Addresses.GENERATION_INHERITED,
-                        new Local.GenerationInherited(begun.id(), begun.form(), accepted),
-                        Boolean.class)
+        bus.ask(Addresses.GENERATION_INHERITED, new Local.GenerationInherited(begun.id(), begun.form(), accepted))
                 .onSuccess(_ -> goOnTold(answer, now))
                 .onFailure(failure -> {
                     LOG.warn("answer {} is not gone on with: {}", begun.id(), failure.getMessage());

@@ -63,8 +63,7 @@ final class SwarmStatus {
         return bus.ask(
                         Addresses.FIND_PROVIDERS,
                         new Local.FindProviders(
-                                DhtKeys.cluster(profile.cluster().name())),
-                        Local.ProvidersFound.class)
+                                DhtKeys.cluster(profile.cluster().name())))
                 // A lookup waits long for a machine that has just died, which is when people look here.
                 .onSuccess(found -> listed = found)
                 .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)

@@ -26,6 +26,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 
 /**
@@ -108,7 +109,7 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
     void start() {
         members.start();
         loading.start();
-        bus.listen(Addresses.MEMBER_LOST, Local.MemberLost.class, gone -> watch.ended(gone.node()));
+        bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
     }
 
     /** From now on this coordinator gives the work. */
@@ -425,14 +426,18 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
                                     java.util.Locale.ROOT,
                                     "%.2f",
                                     planned.plan().tokenNanos() / 1e6));
-                    bus.tell(Addresses.STEP, new Local.Step(4, "checked which nodes have their shards loaded"));
+                    bus.tell(
+                            Addresses.MILESTONE,
+                            new Local.Reached(
+                                    Milestone.HOLDINGS_CHECKED, "checked which nodes have their shards loaded"));
                     waitingFor = "nodes to load their shards";
                     return holdings.load(cut, computing, false, () -> beginEarly(cut, computing))
                             .map(_ -> {
                                 bus.tell(
-                                        Addresses.STEP,
-                                        new Local.Step(
-                                                18, "every node has its shards; " + computing.size() + " are covered"));
+                                        Addresses.MILESTONE,
+                                        new Local.Reached(
+                                                Milestone.LAYERS_COVERED,
+                                                "every node has its shards; " + computing.size() + " are covered"));
                                 holdings.makeSpares(this::tend);
                                 return holdings.standing().ways();
                             });
@@ -557,7 +562,10 @@ final class Upkeep implements Watch.Listener, Improving.Moves {
                         .map(entry -> entry.layers() + "@" + entry.node().toShortHex())
                         .collect(Collectors.joining(", ")),
                 planned.epoch().number());
-        bus.tell(Addresses.STEP, new Local.Step(19, "the swarm is ready: a canary token passed through every stage"));
+        bus.tell(
+                Addresses.MILESTONE,
+                new Local.Reached(
+                        Milestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage"));
         bus.tell(Addresses.SWARM_READY, holdings.swarmReady());
         if (generations.runThrough(known, planned)) {
             generations.tellPlaced(known); // whoever hears of it could not count on it before

@@ -29,6 +29,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -92,9 +93,9 @@ public final class DhtVerticle extends VerticleBase {
         driver = new MachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
         vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> followWallClock());
         endpoint.onStream(StreamKind.DHT, this::answer);
-        bus.answerLocally(Addresses.FIND_PROVIDERS, Local.FindProviders.class, this::findProviders);
-        bus.answerLocally(Addresses.ANNOUNCE, Local.Announce.class, this::announce);
-        bus.listen(Addresses.WITHDRAW, Local.Withdraw.class, gone -> driver.feed(new Dht.Withdraw(gone.key())));
+        bus.answerLocally(Addresses.FIND_PROVIDERS, this::findProviders);
+        bus.answerLocally(Addresses.ANNOUNCE, this::announce);
+        bus.listen(Addresses.WITHDRAW, gone -> driver.feed(new Dht.Withdraw(gone.key())));
         driver.feed(new Dht.Bootstrap(bootstrap, true));
         driver.feed(new Dht.Announce(DhtKeys.cluster(cluster), role.text().getBytes(StandardCharsets.UTF_8)));
         return Future.succeededFuture();
@@ -189,9 +190,10 @@ public final class DhtVerticle extends VerticleBase {
                 if (role == Role.NODE && holders > 0 && !announcedCluster && key.equals(DhtKeys.cluster(cluster))) {
                     announcedCluster = true;
                     bus.tell(
-                            Addresses.STEP,
-                            new Local.Step(
-                                    2, "joined the DHT and announced itself; " + holders + " peers keep the record"));
+                            Addresses.MILESTONE,
+                            new Local.Reached(
+                                    Milestone.DHT_JOINED,
+                                    "joined the DHT and announced itself; " + holders + " peers keep the record"));
                 }
                 List<Promise<Integer>> waiting = announcing.remove(key);
                 if (waiting != null) {

@@ -108,7 +108,7 @@ public final class FileServerVerticle extends VerticleBase {
             return;
         }
         int count = (int) Math.min(PART_BYTES, size);
-        bus.ask(Addresses.ASK_UPLOAD, new Local.AskUpload(client, count), Local.UploadTurn.class)
+        bus.ask(Addresses.ASK_UPLOAD, new Local.AskUpload(client, count))
                 .compose(turn -> vertx.executeBlocking(() -> read(file, offset, count), false)
                         .compose(response::write)
                         .onComplete(_ -> bus.tell(Addresses.UPLOAD_SENT, new Local.UploadSent(turn.ticket()))))

@@ -27,7 +27,6 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -63,7 +62,7 @@ public final class GuardVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.LEAVE, Local.Leave.class, _ -> handOver(Availability.LEAVING));
+        bus.answerLocally(Addresses.LEAVE, _ -> handOver(Availability.LEAVING));
         return layWire().onComplete(_ -> {
             endpoint.onStream(StreamKind.WATCH, this::serve);
             if (role == Role.NODE) {

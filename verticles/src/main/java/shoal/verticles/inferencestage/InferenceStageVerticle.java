@@ -107,23 +107,19 @@ public final class InferenceStageVerticle extends VerticleBase {
         endpoint.onPeerLost(this::dropSessionsOf);
         bus.answerLocally(
                 Addresses.OPEN_STAGE,
-                Local.OpenStage.class,
                 wish -> (wish.coming() == null ? compute.run(() -> host.open(wish)) : openComing(wish))
                         .onSuccess(_ -> slices.opened())
                         .onFailure(this::endIfLost)
                         .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
-        bus.answerLocally(Addresses.CLOSE_STAGE, Local.CloseStage.class, this::closeStage);
-        bus.answerLocally(Addresses.EXECUTE_TASK, Command.ExecuteTask.class, this::executeTask);
+        bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
+        bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);
         var standBy = new StandBy(endpoint, host, compute);
-        bus.answerLocally(Addresses.STAND_BY, Command.StandBy.class, standBy::ready);
-        bus.answerLocally(Addresses.TRACE, Command.Trace.class, wish -> {
+        bus.answerLocally(Addresses.STAND_BY, standBy::ready);
+        bus.answerLocally(Addresses.TRACE, wish -> {
             receipts.trace(wish.seconds(), System.nanoTime());
             return Future.succeededFuture(new Result.Receipts(receipts.all()));
         });
-        bus.answerLocally(
-                Addresses.LOADED,
-                Local.AskLoaded.class,
-                _ -> vertx.executeBlocking(() -> new Local.Loaded(host.loaded())));
+        bus.answerLocally(Addresses.LOADED, _ -> vertx.executeBlocking(() -> new Local.Loaded(host.loaded())));
         return Future.succeededFuture();
     }
 
@@ -328,7 +324,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             return Future.failedFuture(CommandException.notLoaded());
         }
         var load = new Command.LoadShard(task.shardId(), null, task.layers(), task.infoHash());
-        return bus.ask(Addresses.LOAD_SHARD, load, Result.ShardReady.class).map(_ -> found(task));
+        return bus.ask(Addresses.LOAD_SHARD, load).map(_ -> found(task));
     }
 
     private Stage found(Command.ExecuteTask task) {
@@ -339,14 +335,14 @@ public final class InferenceStageVerticle extends VerticleBase {
         return loaded;
     }
 
-    private Future<Object> closeStage(Local.CloseStage wish) {
+    private Future<Boolean> closeStage(Local.CloseStage wish) {
         Stage closing = host.find(wish.piecesRoot(), wish.layers());
         dropUsersOf(closing, "node " + endpoint.nodeId().toShortHex() + " has dropped layers " + wish.layers());
         return compute.run(() -> {
             if (closing != null) {
                 shelf.drop(closing);
             }
-            return (Object) host.close(wish.piecesRoot(), wish.layers());
+            return host.close(wish.piecesRoot(), wish.layers());
         });
     }
 

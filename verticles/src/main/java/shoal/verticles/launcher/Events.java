@@ -8,6 +8,7 @@ import java.util.Map;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -25,12 +26,10 @@ final class Events {
 
     void listenTo(CommandBus bus) {
         bus.listen(
-                Addresses.STEP,
-                Local.Step.class,
-                step -> emit("step", Map.of("number", step.number(), "text", step.text())));
+                Addresses.MILESTONE,
+                reached -> emit("step", Map.of("number", stepNumber(reached.milestone()), "text", reached.text())));
         bus.listen(
                 Addresses.FETCH_PROGRESS,
-                Local.FetchProgress.class,
                 progress -> emit(
                         "progress",
                         Map.of(
@@ -44,7 +43,6 @@ final class Events {
                                 bytes(progress.bytesBySource()))));
         bus.listen(
                 Addresses.SWARM_READY,
-                Local.SwarmReady.class,
                 ready -> emit(
                         "swarm_ready",
                         Map.of(
@@ -54,6 +52,31 @@ final class Events {
                                 stages(ready.stages()),
                                 "spares",
                                 stages(ready.spares()))));
+    }
+
+    /** The demo shows these numbers, and programs that read the lines rely on them. */
+    private static int stepNumber(Milestone milestone) {
+        return switch (milestone) {
+            case STARTED_EMPTY -> 1;
+            case DHT_JOINED -> 2;
+            case NODE_FOUND -> 3;
+            case HOLDINGS_CHECKED -> 4;
+            case LOAD_SENT -> 5;
+            case LOAD_RECEIVED -> 6;
+            case LIST_ASKED -> 7;
+            case LIST_ANSWERED -> 8;
+            case METADATA_ASKED -> 9;
+            case METADATA_RECEIVED -> 10;
+            case FIRST_PIECE_ASKED -> 11;
+            case FIRST_PIECE_RECEIVED -> 12;
+            case PIECES_COMPLETE -> 13;
+            case PIECES_CHECKED -> 14;
+            case FILE_SAVED -> 15;
+            case LAYERS_LOADED -> 16;
+            case LOAD_ANNOUNCED -> 17;
+            case LAYERS_COVERED -> 18;
+            case SWARM_READY -> 19;
+        };
     }
 
     private static List<Map<String, Object>> stages(List<Local.StageOf> stages) {

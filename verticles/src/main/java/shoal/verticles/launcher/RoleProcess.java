@@ -28,6 +28,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Cluster;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -221,11 +222,11 @@ public final class RoleProcess {
             told.listenTo(bus);
         }
         if (role == Role.NODE && opened.list().isEmpty()) {
-            bus.tell(Addresses.STEP, new Local.Step(1, "starts without shard files"));
+            bus.tell(Addresses.MILESTONE, new Local.Reached(Milestone.STARTED_EMPTY, "starts without shard files"));
         }
-        bus.listen(Addresses.SWARM_READY, Local.SwarmReady.class, news -> served.complete(news.model()));
+        bus.listen(Addresses.SWARM_READY, news -> served.complete(news.model()));
         joined.onMemberLost(node -> bus.tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
-        bus.listen(Addresses.DEVICE_LOST, Local.DeviceLost.class, gone -> {
+        bus.listen(Addresses.DEVICE_LOST, gone -> {
             LOG.error("{}; this node ends, others take over", gone.message());
             inHaste = true; // there is nothing that it could hand over
             lostDevice = gone.message();
@@ -411,7 +412,7 @@ public final class RoleProcess {
         Signals.on("INT", () -> Runtime.getRuntime().halt(TERMINATED));
         LOG.info("handing over before it leaves; a second signal ends it at once");
         try {
-            asked.ask(Addresses.LEAVE, new Local.Leave(), Boolean.class)
+            asked.ask(Addresses.LEAVE, new Local.Leave())
                     .toCompletionStage()
                     .toCompletableFuture()
                     .orTimeout(profile.cluster().drainSeconds() + DRAIN.toSeconds(), TimeUnit.SECONDS)

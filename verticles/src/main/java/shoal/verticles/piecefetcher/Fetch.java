@@ -6,10 +6,12 @@ import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +31,7 @@ import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.LookIn;
@@ -57,7 +60,7 @@ final class Fetch implements Sources.Listener {
     private final BiFunction<Metainfo, Fetch, @Nullable Fetch> claim;
     private final Promise<Local.FileFetched> done = Promise.promise();
     private final Sources sources;
-    private final boolean[] told = new boolean[20];
+    private final Set<Milestone> reached = EnumSet.noneOf(Milestone.class);
     private long startNanos = MachineDriver.nowNanos();
 
     private final LookIn lookIn;
@@ -251,26 +254,25 @@ final class Fetch implements Sources.Listener {
         }
         looking = true;
         Hash256 key = metainfo == null ? wanted.hash() : metainfo.piecesRoot();
-        bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key), Local.ProvidersFound.class)
-                .onComplete(result -> {
-                    looking = false;
-                    if (over) {
-                        return;
-                    }
-                    if (result.succeeded()) {
-                        for (SignedRecord found : result.result().records()) {
-                            sources.add(found.record().provider());
-                        }
-                        beat();
-                    } else if (lacks != null && sources.isEmpty()) {
-                        fail(lacks + ". Nobody is known who could be asked: name somebody who has it.");
-                    }
-                });
+        bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key)).onComplete(result -> {
+            looking = false;
+            if (over) {
+                return;
+            }
+            if (result.succeeded()) {
+                for (SignedRecord found : result.result().records()) {
+                    sources.add(found.record().provider());
+                }
+                beat();
+            } else if (lacks != null && sources.isEmpty()) {
+                fail(lacks + ". Nobody is known who could be asked: name somebody who has it.");
+            }
+        });
     }
 
     @Override
     public void talks(Source source) {
-        step(7, "LIST_FILES asked of " + source);
+        reach(Milestone.LIST_ASKED, "LIST_FILES asked of " + source);
         ask(source, Source.Question.LIST, new Frame.ListFiles());
         askOn(source);
     }
@@ -318,8 +320,10 @@ final class Fetch implements Sources.Listener {
                 && source.questions.isEmpty()
                 && !(source.web != null && isTurnOfPeers())) {
             metadataFrom = source;
-            step(8, "LIST_FILES answered by " + source + ", which does not list " + wanted.name() + " as whole");
-            step(9, "REQUEST_METADATA " + wanted.name() + " asked of " + source);
+            reach(
+                    Milestone.LIST_ANSWERED,
+                    "LIST_FILES answered by " + source + ", which does not list " + wanted.name() + " as whole");
+            reach(Milestone.METADATA_ASKED, "REQUEST_METADATA " + wanted.name() + " asked of " + source);
             ask(source, Source.Question.METADATA, new Frame.RequestMetadata(wanted.hash()));
         }
     }
@@ -389,8 +393,8 @@ final class Fetch implements Sources.Listener {
                         || file.piecesRoot().equals(wanted.hash()));
         source.lastWord = source.offersFile ? "has it" : "does not have it";
         if (source.offersFile) {
-            step(
-                    8,
+            reach(
+                    Milestone.LIST_ANSWERED,
                     "LIST_FILES answered by " + source + ": " + files.size() + " files, " + wanted.name()
                             + " among them");
         }
@@ -428,8 +432,8 @@ final class Fetch implements Sources.Listener {
             }
             if (result.succeeded()) {
                 Metainfo checked = result.result();
-                step(
-                        10,
+                reach(
+                        Milestone.METADATA_RECEIVED,
                         "metadata of " + checked.name() + " from " + source + ": "
                                 + String.format(Locale.ROOT, "%,d", checked.length()) + " bytes in "
                                 + checked.pieces().count() + " pieces of " + checked.pieceLength() / 1024 + " KiB");
@@ -568,12 +572,12 @@ final class Fetch implements Sources.Listener {
     private final class Pieces implements PieceTransfer.Listener {
         @Override
         public void firstRequest(Source source) {
-            step(11, "first REQUEST_PIECE of " + wanted.name() + " to " + source);
+            reach(Milestone.FIRST_PIECE_ASKED, "first REQUEST_PIECE of " + wanted.name() + " to " + source);
         }
 
         @Override
         public void firstData(Source source) {
-            step(12, "first PIECE_DATA of " + wanted.name() + " from " + source);
+            reach(Milestone.FIRST_PIECE_RECEIVED, "first PIECE_DATA of " + wanted.name() + " from " + source);
         }
 
         @Override
@@ -617,15 +621,15 @@ final class Fetch implements Sources.Listener {
         }
         finishing = true;
         vertx.cancelTimer(beat);
-        step(13, "all pieces of " + wanted.name() + " are here");
-        step(14, "every piece of " + wanted.name() + " has the hash that its metadata names");
+        reach(Milestone.PIECES_COMPLETE, "all pieces of " + wanted.name() + " are here");
+        reach(Milestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
         PieceTransfer pieces = Objects.requireNonNull(transfer);
         var from = pieces.from();
         vertx.executeBlocking(() -> store.settle(root), false)
                 .onFailure(this::failWith)
                 .onSuccess(file -> {
                     Metainfo known = file.metainfo();
-                    step(15, wanted.name() + " saved to " + file.path());
+                    reach(Milestone.FILE_SAVED, wanted.name() + " saved to " + file.path());
                     end();
                     if (file.isWhole()) {
                         bus.tell(
@@ -637,10 +641,9 @@ final class Fetch implements Sources.Listener {
                 });
     }
 
-    private void step(int number, String text) {
-        if (!told[number]) {
-            told[number] = true;
-            bus.tell(Addresses.STEP, new Local.Step(number, text));
+    private void reach(Milestone milestone, String text) {
+        if (reached.add(milestone)) {
+            bus.tell(Addresses.MILESTONE, new Local.Reached(milestone, text));
         }
     }
 }

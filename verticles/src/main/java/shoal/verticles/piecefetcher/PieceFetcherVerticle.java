@@ -85,8 +85,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.FETCH, Local.FetchFile.class, this::fetch);
-        bus.listen(Addresses.FETCH_FIRST, Local.FetchFirst.class, wish -> {
+        bus.answerLocally(Addresses.FETCH, this::fetch);
+        bus.listen(Addresses.FETCH_FIRST, wish -> {
             Fetch fetch = running.get(wish.piecesRoot());
             if (fetch != null) {
                 fetch.first(wish.firstPiece(), wish.pieceCount());

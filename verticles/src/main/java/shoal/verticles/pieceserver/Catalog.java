@@ -155,7 +155,7 @@ final class Catalog {
     }
 
     private Future<Integer> announce(Local.Announce announce, int attempt) {
-        return bus.ask(Addresses.ANNOUNCE, announce, Integer.class).recover(failure -> {
+        return bus.ask(Addresses.ANNOUNCE, announce).recover(failure -> {
             boolean nobody = failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.NO_HANDLERS;
             if (!nobody || attempt >= MAX_REGISTER_ATTEMPTS) {
                 return Future.failedFuture(failure);
@@ -231,7 +231,8 @@ final class Catalog {
     }
 
     /** By pieces root or info-hash, if it has been taken up. */
-    @Nullable Seeded known(Hash256 hash) {
+    @Nullable
+    Seeded known(Hash256 hash) {
         Seeded file = seeded.get(hash);
         return file != null
                 ? file
@@ -242,7 +243,8 @@ final class Catalog {
     }
 
     /** By pieces root. */
-    @Nullable Seeded at(Hash256 root) {
+    @Nullable
+    Seeded at(Hash256 root) {
         return seeded.get(root);
     }
 

@@ -94,7 +94,7 @@ public final class ProjectorVerticle extends VerticleBase {
         if (profile.torrent().enabled()) {
             var wish = new Local.FetchFile(
                     file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null);
-            return bus.ask(Addresses.FETCH, wish, Local.FileFetched.class).map(Local.FileFetched::path);
+            return bus.ask(Addresses.FETCH, wish).map(Local.FileFetched::path);
         }
         return vertx.executeBlocking(() -> {
             store.scan(

@@ -40,6 +40,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.peer.Peers;
@@ -80,11 +81,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.LOAD_SHARD, Command.LoadShard.class, this::load);
-        bus.listen(Addresses.FETCH_BEGUN, Local.FetchBegun.class, this::begun);
-        bus.listen(Addresses.FETCH_PROGRESS, Local.FetchProgress.class, this::progress);
+        bus.answerLocally(Addresses.LOAD_SHARD, this::load);
+        bus.listen(Addresses.FETCH_BEGUN, this::begun);
+        bus.listen(Addresses.FETCH_PROGRESS, this::progress);
         vertx.setPeriodic(PROGRESS_MILLIS, _ -> coming.values().forEach(this::tellProgress));
-        bus.answerLocally(Addresses.UNLOAD_SHARD, Command.UnloadShard.class, this::unload);
+        bus.answerLocally(Addresses.UNLOAD_SHARD, this::unload);
         return Future.succeededFuture();
     }
 
@@ -94,13 +95,16 @@ public final class ShardLoaderVerticle extends VerticleBase {
         if (running != null) {
             return running;
         }
-        bus.tell(Addresses.STEP, new Local.Step(6, "received LOAD_SHARD { shard_id: " + command.shardId() + " }"));
+        bus.tell(
+                Addresses.MILESTONE,
+                new Local.Reached(
+                        Milestone.LOAD_RECEIVED, "received LOAD_SHARD { shard_id: " + command.shardId() + " }"));
         Integer total = profile.shard().total();
         if (total != null && command.shardId() >= total) {
             return Future.failedFuture(
                     new CommandException("Shard " + command.shardId() + " is not one of 0.." + (total - 1) + "."));
         }
-        Future<Result.ShardReady> started = bus.ask(Addresses.LOADED, new Local.AskLoaded(), Local.Loaded.class)
+        Future<Result.ShardReady> started = bus.ask(Addresses.LOADED, new Local.AskLoaded())
                 .compose(loaded -> {
                     Local.LoadedShard known = find(loaded, command);
                     return known == null
@@ -221,7 +225,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         });
         Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(layers);
         var wish = new Local.FetchFile(shard.hash, shard.name, List.of(), part, command.size(), null);
-        bus.ask(Addresses.FETCH, wish, Local.FileFetched.class)
+        bus.ask(Addresses.FETCH, wish)
                 .onSuccess(_ -> {
                     shard.meter.whole();
                     tellProgress(shard);
@@ -269,7 +273,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             shard.command.shardId(),
                             null,
                             shard);
-                    bus.ask(Addresses.OPEN_STAGE, wish, Local.StageOpened.class).onComplete(shard.opened);
+                    bus.ask(Addresses.OPEN_STAGE, wish).onComplete(shard.opened);
                 } catch (IOException | RuntimeException failure) {
                     shard.opened.tryFail(failure);
                 } catch (InterruptedException interrupted) {
@@ -359,7 +363,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             header.layers(),
                             command.shardId(),
                             file.isWhole() ? null : file.heldRanges());
-                    return bus.ask(Addresses.OPEN_STAGE, wish, Local.StageOpened.class);
+                    return bus.ask(Addresses.OPEN_STAGE, wish);
                 })
                 .compose(opened -> readyOf(command, file, opened));
     }
@@ -371,9 +375,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED ✓✓✓", command.shardId());
                     LOG.info("[SHARD]   Path: {}", file.path());
                     bus.tell(
-                            Addresses.STEP,
-                            new Local.Step(
-                                    16,
+                            Addresses.MILESTONE,
+                            new Local.Reached(
+                                    Milestone.LAYERS_LOADED,
                                     "loaded layers " + opened.layers() + " into memory (" + opened.kernels()
                                             + " kernels)"));
                     announce(command, file, header);
@@ -431,10 +435,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private void announce(Command.LoadShard command, StoredFile file, Header header) {
         broadcast(new Command.ShardLoaded(command.shardId(), header.layers()));
-        bus.tell(Addresses.STEP, new Local.Step(17, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
+        bus.tell(
+                Addresses.MILESTONE,
+                new Local.Reached(
+                        Milestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
         Hash256 key = DhtKeys.layers(header.modelRoot(), header.layers());
         announced.put(new Loaded(file.piecesRoot(), header.layers()), key);
-        bus.ask(Addresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()), Integer.class)
+        bus.ask(Addresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()))
                 .onFailure(failure -> LOG.debug("layers not announced: {}", failure.toString()));
     }
 
@@ -463,22 +470,18 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     private Future<Result.ShardDropped> unload(Command.UnloadShard command) {
-        return bus.ask(Addresses.LOADED, new Local.AskLoaded(), Local.Loaded.class)
-                .compose(loaded -> {
-                    var closing = new ArrayList<Future<?>>();
-                    for (Local.LoadedShard shard : loaded.shards()) {
-                        if (isMeant(command, shard)) {
-                            closing.add(bus.ask(
-                                            Addresses.CLOSE_STAGE,
-                                            new Local.CloseStage(shard.layers(), shard.piecesRoot()),
-                                            Boolean.class)
-                                    .onSuccess(_ -> dropped(shard)));
-                        }
-                    }
-                    if (closing.isEmpty()) {
-                        return Future.failedFuture(CommandException.notLoaded());
-                    }
-                    return Future.join(closing).map(new Result.ShardDropped(command.shardId()));
-                });
+        return bus.ask(Addresses.LOADED, new Local.AskLoaded()).compose(loaded -> {
+            var closing = new ArrayList<Future<?>>();
+            for (Local.LoadedShard shard : loaded.shards()) {
+                if (isMeant(command, shard)) {
+                    closing.add(bus.ask(Addresses.CLOSE_STAGE, new Local.CloseStage(shard.layers(), shard.piecesRoot()))
+                            .onSuccess(_ -> dropped(shard)));
+                }
+            }
+            if (closing.isEmpty()) {
+                return Future.failedFuture(CommandException.notLoaded());
+            }
+            return Future.join(closing).map(new Result.ShardDropped(command.shardId()));
+        });
     }
 }

@@ -52,7 +52,7 @@ final class ApiVerticleTest {
     private QuicEndpoint endpoint;
     private String url;
     private final CommandBus bus = CommandBus.install(vertx);
-    private final CompletableFuture<String> started = new CompletableFuture<>();
+    private final CompletableFuture<Addresses.Topic<Local.GenerationNews>> started = new CompletableFuture<>();
 
     @BeforeEach
     void open() {
@@ -71,9 +71,8 @@ final class ApiVerticleTest {
         var facts = new Local.ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
         bus.answerLocally(
                 Addresses.SWARM_STATE,
-                Local.AskSwarm.class,
                 _ -> Future.succeededFuture(new Local.SwarmState("m", facts, true, true, "", 0, List.of())));
-        bus.answerLocally(Addresses.START_GENERATION, Local.StartGeneration.class, start -> {
+        bus.answerLocally(Addresses.START_GENERATION, start -> {
             started.complete(Addresses.generation(start.id()));
             return Future.succeededFuture(
                     new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));

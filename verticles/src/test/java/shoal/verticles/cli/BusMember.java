@@ -77,9 +77,7 @@ final class BusMember implements AutoCloseable {
 
     /** Ids of the providers that the DHT knows for a key. */
     List<String> providers(Hash256 key) {
-        return await(bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key), Local.ProvidersFound.class))
-                .records()
-                .stream()
+        return await(bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key))).records().stream()
                 .map(SignedRecord::record)
                 .map(record -> record.provider().id().toHex())
                 .sorted()

@@ -202,7 +202,7 @@ class SwarmCommandsTest {
             Blocking.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(copy))));
             var told = new LinkedBlockingQueue<Local.FileStored>();
-            peer.bus.listen(Addresses.FILE_SEEDED, Local.FileStored.class, told::add);
+            peer.bus.listen(Addresses.FILE_SEEDED, told::add);
             Files.delete(file);
             Local.FileStored again = told.poll(20, TimeUnit.SECONDS);
             assertEquals("copy.gguf", again == null ? "" : again.name());
@@ -268,8 +268,8 @@ class SwarmCommandsTest {
                 CommandPeer.open(directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             peer.store.adopt(file);
             var told = new LinkedBlockingQueue<Object>();
-            peer.bus.listen(Addresses.FILE_SEEDED, Local.FileStored.class, told::add);
-            peer.bus.listen(Addresses.WITHDRAW, Local.Withdraw.class, told::add);
+            peer.bus.listen(Addresses.FILE_SEEDED, told::add);
+            peer.bus.listen(Addresses.WITHDRAW, told::add);
             Blocking.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(file))));
             String address = peer.endpoint.bound().toString();

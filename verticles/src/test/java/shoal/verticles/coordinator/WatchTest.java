@@ -238,7 +238,7 @@ final class WatchTest {
     }
 
     private Future<Boolean> leave() {
-        return nodeBus.ask(Addresses.LEAVE, new Local.Leave(), Boolean.class);
+        return nodeBus.ask(Addresses.LEAVE, new Local.Leave());
     }
 
     private static Frame.Rested rest(Endpoint node, boolean rest) {

@@ -49,10 +49,7 @@ class DhtVerticleTest {
                     .await();
             error.set(0);
             log.awaitLine("the clock jumped by -86... s.*");
-            ProviderRecord own = bus.ask(
-                            Addresses.FIND_PROVIDERS,
-                            new Local.FindProviders(DhtKeys.cluster("c")),
-                            Local.ProvidersFound.class)
+            ProviderRecord own = bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(DhtKeys.cluster("c")))
                     .await()
                     .records()
                     .getFirst()

@@ -365,9 +365,8 @@ class EarlyStageTest {
         CommandBus bus = CommandBus.install(vertx);
         var host = new StageHost(profile.compute());
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
-        Future<Local.StageOpened> opening = bus.ask(Addresses.OPEN_STAGE, file.wish(), Local.StageOpened.class);
-        Result.TaskAccepted accepted = await(
-                bus.ask(Addresses.EXECUTE_TASK, task(Epoch.FIRST, coordinator.contact()), Result.TaskAccepted.class));
+        Future<Local.StageOpened> opening = bus.ask(Addresses.OPEN_STAGE, file.wish());
+        Result.TaskAccepted accepted = await(bus.ask(Addresses.EXECUTE_TASK, task(Epoch.FIRST, coordinator.contact())));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

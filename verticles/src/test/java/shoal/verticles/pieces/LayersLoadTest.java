@@ -88,7 +88,7 @@ class LayersLoadTest {
 
     private Result.ShardReady load(Peer node, int shardId, LayerRange layers, Hash256 hash) {
         var command = new Command.LoadShard(shardId, "stories.gguf", layers, hash);
-        return await(node.bus.ask(Addresses.LOAD_SHARD, command, Result.ShardReady.class));
+        return await(node.bus.ask(Addresses.LOAD_SHARD, command));
     }
 
     @Test
@@ -111,7 +111,7 @@ class LayersLoadTest {
         assertTrue(held.heldBytes() < bytes.length / 2, held.verified().toString());
         Command.ShardProgress progress = told.poll(20, TimeUnit.SECONDS);
         assertTrue(progress != null && progress.shardId() == 7 && progress.size() < bytes.length, () -> "" + progress);
-        Local.Loaded loaded = await(node.bus.ask(Addresses.LOADED, new Local.AskLoaded(), Local.Loaded.class));
+        Local.Loaded loaded = await(node.bus.ask(Addresses.LOADED, new Local.AskLoaded()));
         assertEquals(new LayerRange(4, 6), loaded.shards().getFirst().layers());
         var catalog = StoreCatalog.open(node.root, node.store.shardsDirectory());
         awaitUsers(catalog, List.of("layers 4-6"));
@@ -119,12 +119,10 @@ class LayersLoadTest {
         load(node, 7, new LayerRange(7, 7), root); // as the file is cut later, with the same number
         assertEquals(2, host.loaded().size());
         var older = new Command.UnloadShard(7, new LayerRange(4, 6), root);
-        await(node.bus.ask(Addresses.UNLOAD_SHARD, older, Result.ShardDropped.class));
+        await(node.bus.ask(Addresses.UNLOAD_SHARD, older));
         awaitUsers(catalog, List.of("layers 7-7"));
         assertEquals(new LayerRange(7, 7), host.loaded().getFirst().layers());
-        assertThrows(
-                CompletionException.class,
-                () -> await(node.bus.ask(Addresses.UNLOAD_SHARD, older, Result.ShardDropped.class)));
+        assertThrows(CompletionException.class, () -> await(node.bus.ask(Addresses.UNLOAD_SHARD, older)));
 
         var wrong = assertThrows(CompletionException.class, () -> load(node, 9, new LayerRange(7, 8), root));
         assertEquals(
@@ -141,8 +139,8 @@ class LayersLoadTest {
         Peer rendezvous = rendezvous(new byte[1]); // A namesake in another folder is another file.
         var seeded = new LinkedBlockingQueue<Local.FileStored>();
         var gone = new LinkedBlockingQueue<Local.FileStored>();
-        rendezvous.bus.listen(Addresses.FILE_SEEDED, Local.FileStored.class, seeded::add);
-        rendezvous.bus.listen(Addresses.FILE_GONE, Local.FileStored.class, gone::add);
+        rendezvous.bus.listen(Addresses.FILE_SEEDED, seeded::add);
+        rendezvous.bus.listen(Addresses.FILE_GONE, gone::add);
         Peer node = node(List.of(rendezvous.endpoint.bound()));
         var tree = new MerkleTree(Pieces.of(bytes.length));
         tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
@@ -216,7 +214,7 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var command = new Command.LoadShard(3, "stories.gguf", new LayerRange(0, 7), file.piecesRoot());
-            var loading = node.bus.ask(Addresses.LOAD_SHARD, command, Result.ShardReady.class);
+            var loading = node.bus.ask(Addresses.LOAD_SHARD, command);
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);
@@ -232,8 +230,7 @@ class LayersLoadTest {
             assertEquals(1, host.loaded().size());
             assertEquals(
                     ready.path(),
-                    await(node.bus.ask(Addresses.LOAD_SHARD, command, Result.ShardReady.class))
-                            .path(),
+                    await(node.bus.ask(Addresses.LOAD_SHARD, command)).path(),
                     "the file has moved since it was opened");
         }
     }

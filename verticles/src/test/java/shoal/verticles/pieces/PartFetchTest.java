@@ -80,10 +80,7 @@ class PartFetchTest {
 
     private Local.FileFetched fetch(Peer to, Local.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
-        return await(to.bus.ask(
-                Addresses.FETCH,
-                new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part),
-                Local.FileFetched.class));
+        return await(to.bus.ask(Addresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
     }
 
     private static Local.Part layers(int first, int last) {
@@ -190,13 +187,9 @@ class PartFetchTest {
         Peer node = peer("node", Role.NODE);
         var hints = List.of(seeder.contact());
         var one = node.bus.ask(
-                Addresses.FETCH,
-                new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)),
-                Local.FileFetched.class);
+                Addresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
         var other = node.bus.ask(
-                Addresses.FETCH,
-                new Local.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)),
-                Local.FileFetched.class);
+                Addresses.FETCH, new Local.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
         long travelled = network(await(one)) + network(await(other));
         assertEquals(bytesOf(node.store.find(model.piecesRoot()).orElseThrow().verified()), travelled);
     }
@@ -215,8 +208,7 @@ class PartFetchTest {
         tree.add(java.nio.ByteBuffer.allocate(200_000), BlockHasher.plain());
         var wanted =
                 new Local.FetchFile(tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
-        var noModel = assertThrows(
-                CompletionException.class, () -> await(node.bus.ask(Addresses.FETCH, wanted, Local.FileFetched.class)));
+        var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(Addresses.FETCH, wanted)));
         assertTrue(
                 String.valueOf(noModel.getCause().getMessage()).startsWith("noise.gguf: this is not a GGUF file"),
                 noModel.getCause()::getMessage);

@@ -70,10 +70,10 @@ final class Peer implements AutoCloseable {
                 Identity.create(),
                 new QuicEndpoint.Settings(
                         new Endpoint(host, 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
-        bus.listen(Addresses.STEP, Local.Step.class, news::add);
-        bus.listen(Addresses.PIECES_VERIFIED, Local.PiecesVerified.class, news::add);
-        bus.listen(Addresses.FILE_STORED, Local.FileStored.class, news::add);
-        bus.listen(Addresses.FETCH_PROGRESS, Local.FetchProgress.class, news::add);
+        bus.listen(Addresses.MILESTONE, news::add);
+        bus.listen(Addresses.PIECES_VERIFIED, news::add);
+        bus.listen(Addresses.FILE_STORED, news::add);
+        bus.listen(Addresses.FETCH_PROGRESS, news::add);
         server = new PieceServerVerticle(endpoint, store, bus, profile);
         await(vertx.deployVerticle(server));
         await(vertx.deployVerticle(new PieceFetcherVerticle(endpoint, store, bus, profile, origins)));
@@ -88,13 +88,13 @@ final class Peer implements AutoCloseable {
     }
 
     Future<Local.FileFetched> fetch(Hash256 hash, String name, Contact... hints) {
-        return bus.ask(Addresses.FETCH, new Local.FetchFile(hash, name, List.of(hints)), Local.FileFetched.class);
+        return bus.ask(Addresses.FETCH, new Local.FetchFile(hash, name, List.of(hints)));
     }
 
     /** From now on the DHT, as this peer sees it, names one more provider for whatever is asked. */
     void hint(Contact contact) {
         if (hints.isEmpty()) {
-            bus.answerLocally(Addresses.FIND_PROVIDERS, Local.FindProviders.class, this::providers);
+            bus.answerLocally(Addresses.FIND_PROVIDERS, this::providers);
         }
         hints.add(contact);
     }

@@ -27,7 +27,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,6 +42,7 @@ import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Milestone;
 
 /** Whole transfers between endpoints on loopback, each with its own store. */
 class PieceTransferTest {
@@ -79,10 +79,21 @@ class PieceTransferTest {
                         Local.Source.HTTP, 0L),
                 fetched.bytesBySource());
         var steps = node.news.stream()
-                .filter(Local.Step.class::isInstance)
-                .map(step -> ((Local.Step) step).number())
+                .filter(Local.Reached.class::isInstance)
+                .map(step -> ((Local.Reached) step).milestone())
                 .toList();
-        assertEquals(IntStream.rangeClosed(7, 15).boxed().toList(), steps);
+        assertEquals(
+                List.of(
+                        Milestone.LIST_ASKED,
+                        Milestone.LIST_ANSWERED,
+                        Milestone.METADATA_ASKED,
+                        Milestone.METADATA_RECEIVED,
+                        Milestone.FIRST_PIECE_ASKED,
+                        Milestone.FIRST_PIECE_RECEIVED,
+                        Milestone.PIECES_COMPLETE,
+                        Milestone.PIECES_CHECKED,
+                        Milestone.FILE_SAVED),
+                steps);
         Local.FileFetched again = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
         assertEquals(Map.of(Local.Source.LOCAL, (long) bytes.length), again.bytesBySource());
     }
@@ -199,13 +210,13 @@ class PieceTransferTest {
         Peer.write(directory.resolve("seeder/shards/model.gguf"), bytes);
         var announced = new LinkedBlockingQueue<Hash256>();
         Peer seeder = peer("seeder", Role.NODE);
-        seeder.bus.answerLocally(Addresses.ANNOUNCE, Local.Announce.class, announce -> {
+        seeder.bus.answerLocally(Addresses.ANNOUNCE, announce -> {
             announced.add(announce.key());
             return Future.succeededFuture(1);
         });
         awaitTrue(() -> announced.contains(file.piecesRoot()));
         Peer node = peer("node", Role.NODE);
-        node.bus.answerLocally(Addresses.FIND_PROVIDERS, Local.FindProviders.class, asked -> {
+        node.bus.answerLocally(Addresses.FIND_PROVIDERS, asked -> {
             var record = new ProviderRecord(asked.key(), seeder.contact(), new byte[0], 1, 2);
             return Future.succeededFuture(
                     new Local.ProvidersFound(List.of(seeder.endpoint.identity().sign(record))));
@@ -329,7 +340,7 @@ class PieceTransferTest {
         }
         try (var log = new CapturedLog()) {
             Peer node = peer("node", Role.NODE);
-            node.bus.answerLocally(Addresses.ANNOUNCE, Local.Announce.class, _ -> Future.succeededFuture(1));
+            node.bus.answerLocally(Addresses.ANNOUNCE, _ -> Future.succeededFuture(1));
             List<String> lines = log.awaitLine(".*auto-propagation enabled");
             var expected = new ArrayList<String>();
             hashes.forEach(hash -> expected.add("[TORRENT] ✓ Seeding primary shard: " + hash));
@@ -403,7 +414,7 @@ class PieceTransferTest {
                 new Local.Part.Whole(),
                 bytes.length,
                 null);
-        Local.FileFetched fetched = await(node.bus.ask(Addresses.FETCH, wish, Local.FileFetched.class));
+        Local.FileFetched fetched = await(node.bus.ask(Addresses.FETCH, wish));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 

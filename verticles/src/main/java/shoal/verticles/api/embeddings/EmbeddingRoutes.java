@@ -79,11 +79,10 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                 .closeHandler(_ -> bus.tell(
                         Addresses.CANCEL_GENERATION,
                         new Local.CancelGeneration(call.request().id())));
-        return bus.ask(Addresses.EMBED, call.request(), Local.class).map(answer -> switch (answer) {
+        return bus.ask(Addresses.EMBED, call.request()).map(answer -> switch (answer) {
             case Local.Embedded result -> result;
             case Local.PromptTooLong overflow -> throw ApiException.tooLong(call.field(), overflow);
             case Local.GenerationNews.Broken broken -> throw explain(broken);
-            default -> throw new IllegalStateException("the coordinator answered with " + answer);
         });
     }
 

@@ -35,7 +35,7 @@ public final class Generator {
         shared = new Run.Shared(vertx, bus, new KeptStreams(vertx), metrics, keepAlive);
         this.bodies = bodies;
         this.models = models;
-        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
+        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
     }
 
     /** @param translator runs on a worker */
@@ -65,13 +65,12 @@ public final class Generator {
 
     /** @param reader runs on a worker */
     public Future<Local.Tokenized> tokenize(Callable<Local.Tokenize> reader) {
-        return bodies.onWorker(reader)
-                .compose(wish -> shared.bus().ask(Addresses.TOKENIZE, wish, Local.Tokenized.class));
+        return bodies.onWorker(reader).compose(wish -> shared.bus().ask(Addresses.TOKENIZE, wish));
     }
 
     /** Takes over the streams of a lost coordinator. @param forms reads an {@link AnswerForm#journal} */
     public void inheritStreams(Function<JsonNode, AnswerForm> forms) {
-        shared.bus().answerLocally(Addresses.GENERATION_INHERITED, Local.GenerationInherited.class, taken -> {
+        shared.bus().answerLocally(Addresses.GENERATION_INHERITED, taken -> {
             JsonNode journal = JsonMapper.shared().readTree(taken.form());
             new Run(shared, taken.id(), journal.path("created").asLong(0), forms.apply(journal), true, null)
                     .inherit(taken.accepted());

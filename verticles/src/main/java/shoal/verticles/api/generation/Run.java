@@ -56,7 +56,7 @@ final class Run {
         this.streamed = streamed;
         this.request = request;
         log = new EventLog(form.framing());
-        consumers.add(shared.bus().listen(Addresses.WAITING, Local.Waiting.class, news -> waits(news.reason())));
+        consumers.add(shared.bus().listen(Addresses.WAITING, news -> waits(news.reason())));
         shared.metrics().begun();
     }
 
@@ -84,18 +84,19 @@ final class Run {
                 : form.journal().deepCopy().put("created", createdSeconds).toString();
         listen(index);
         shared.bus()
-                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal), Local.class)
+                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal))
                 .onFailure(started::fail)
                 .onSuccess(reply -> {
-                    if (reply instanceof Local.GenerationNews.Broken refusal) {
-                        started.fail(failure(refusal));
-                    } else if (reply instanceof Local.PromptTooLong overflow) {
-                        started.fail(ApiException.tooLong(
-                                wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
-                                overflow));
-                    } else {
-                        accepted((Local.GenerationAccepted) reply);
-                        startNext(wanted, user, started);
+                    switch (reply) {
+                        case Local.GenerationNews.Broken refusal -> started.fail(failure(refusal));
+                        case Local.PromptTooLong overflow ->
+                            started.fail(ApiException.tooLong(
+                                    wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
+                                    overflow));
+                        case Local.GenerationAccepted accepted -> {
+                            accepted(accepted);
+                            startNext(wanted, user, started);
+                        }
                     }
                 });
     }
@@ -111,11 +112,7 @@ final class Run {
     }
 
     private void listen(int index) {
-        consumers.add(shared.bus()
-                .listen(
-                        Addresses.generation(generation(index)),
-                        Local.GenerationNews.class,
-                        news -> heard(index, news)));
+        consumers.add(shared.bus().listen(Addresses.generation(generation(index)), news -> heard(index, news)));
     }
 
     private void accepted(Local.GenerationAccepted accepted) {

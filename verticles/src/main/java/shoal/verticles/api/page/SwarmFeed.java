@@ -49,7 +49,7 @@ public final class SwarmFeed {
     }
 
     public void mount(Router router) {
-        bus.listen(Addresses.WAITING, Local.Waiting.class, news -> waitingReason = news.reason());
+        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         bus.onBroadcast(this::heard);
         router.get("/v1/shoal/events")
                 .handler(request -> models.tryForward(request, request.request().getParam("model", ""))
@@ -88,9 +88,8 @@ public final class SwarmFeed {
         if (!looking) {
             return;
         }
-        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true), Local.SwarmState.class)
-                .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork(), Local.Work.class)
-                        .map(work -> event(picture, state, work)))
+        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> event(picture, state, work)))
                 .onSuccess(event -> viewers.stream()
                         // Each event tells the whole state, so a slow viewer can skip some.
                         .filter(viewer -> !viewer.closed() && !viewer.writeQueueFull())

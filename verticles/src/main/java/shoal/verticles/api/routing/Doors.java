@@ -118,7 +118,7 @@ public final class Doors {
 
     private Future<List<Contact>> others() {
         var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        return bus.ask(Addresses.FIND_PROVIDERS, key, Local.ProvidersFound.class)
+        return bus.ask(Addresses.FIND_PROVIDERS, key)
                 .map(found -> {
                     long now = System.nanoTime();
                     silentSince.values().removeIf(since -> now - since > REST_NANOS);

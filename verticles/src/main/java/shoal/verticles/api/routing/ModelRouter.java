@@ -184,7 +184,7 @@ public final class ModelRouter {
     }
 
     public Future<Local.SwarmState> swarm() {
-        return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false), Local.SwarmState.class);
+        return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false));
     }
 
     /** Who asks, so that nobody takes the place of all others: the machine that the request comes from. */
