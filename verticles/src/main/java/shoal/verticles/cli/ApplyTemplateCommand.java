@@ -131,8 +131,8 @@ final class ApplyTemplateCommand implements Callable<Integer> {
 
     private void warn(String what, Set<String> names) {
         if (!names.isEmpty()) {
-            System.err.println(Main.printable("shoal: " + input + " has " + what + ": '" + String.join("', '", names)
-                    + "'. Check their spelling."));
+            System.err.println(ErrorLine.printable("shoal: " + input + " has " + what + ": '"
+                    + String.join("', '", names) + "'. Check their spelling."));
         }
     }
 

@@ -260,7 +260,7 @@ final class ChatCommand implements Callable<Integer> {
             try {
                 pictures.add(file, contextLength, interrupted::get);
             } catch (IOException | MalformedException | CancellationException failure) {
-                System.err.println("shoal: " + Main.oneLine(failure));
+                System.err.println("shoal: " + ErrorLine.of(failure));
             }
         }
 
@@ -324,7 +324,7 @@ final class ChatCommand implements Callable<Integer> {
                 answer(ids, room);
             } catch (TemplateException | IllegalArgumentException | IllegalStateException failure) {
                 messages.removeLast(); // the question: it can be asked otherwise
-                System.err.println("shoal: " + Main.printable(String.valueOf(failure.getMessage())));
+                System.err.println("shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
             }
         }
 

@@ -30,7 +30,8 @@ import shoal.verticles.picture.PictureFile;
 /** The pictures of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatPictures {
     interface Finder {
-        @Nullable Path projector() throws IOException;
+        @Nullable
+        Path projector() throws IOException;
     }
 
     private final Finder finder;
@@ -55,7 +56,8 @@ final class ChatPictures {
     }
 
     /** Looks for the projector, once. */
-    @Nullable Path projector() throws IOException {
+    @Nullable
+    Path projector() throws IOException {
         if (!looked) {
             looked = true;
             projectorFile = finder.projector();
@@ -63,7 +65,7 @@ final class ChatPictures {
                 try (ModelFile file = ModelFile.open(projectorFile)) {
                     if (ProjectorConfig.of(file.header()).hasAudio()) {
                         System.err.println(
-                                Main.printable(projectorFile.getFileName() + ": " + ProjectorConfig.AUDIO_NOTE));
+                                ErrorLine.printable(projectorFile.getFileName() + ": " + ProjectorConfig.AUDIO_NOTE));
                     }
                 }
             }
@@ -78,7 +80,7 @@ final class ChatPictures {
         if (found == null) {
             throw new MalformedException(input.whyBlind("put that file beside the model, or name it with --mmproj"));
         }
-        String name = Main.printable(String.valueOf(path.getFileName()));
+        String name = ErrorLine.printable(String.valueOf(path.getFileName()));
         try (ModelFile weights = ModelFile.open(found);
                 var projector = new Projector(weights, threads)) {
             PictureFile.requireBytes(Files.size(path));
@@ -135,7 +137,8 @@ final class ChatPictures {
     }
 
     /** Null for a prompt without pictures. */
-    @Nullable PictureFeed feed(PicturePrompt prompt) {
+    @Nullable
+    PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
                 : new PictureFeed(prompt, picture -> Objects.requireNonNull(vectors.get(picture)));

@@ -153,7 +153,7 @@ final class CommandPeer implements AutoCloseable {
                     bind == null ? Role.CLIENT : Role.NODE,
                     "",
                     secret,
-                    "shoal " + ShoalCommand.Version.number(),
+                    "shoal " + Version.number(),
                     QuicEndpoint.PROTOCOL);
             QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(vertx, identity.join(), said));
             return new CommandPeer(vertx, store, endpoint, bus, profile);

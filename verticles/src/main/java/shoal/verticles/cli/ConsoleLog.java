@@ -9,12 +9,17 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.joran.spi.ConsoleTarget;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import java.util.List;
+import org.slf4j.LoggerFactory;
 
 /**
  * Lets the log go to standard error, as Logback asks each time that a process starts. Said in Java: to read it from a file takes a JVM 700
  * classes more. Who names a file with {@code -Dlogback.configurationFile} gets what stands there.
  */
 public final class ConsoleLog extends ContextAwareBase implements Configurator {
+    /** The property that tells which level the user has asked for. */
+    static final String LEVEL_SET = "shoal.log.level.set";
+
     @Override
     public ExecutionStatus configure(LoggerContext context) {
         if (System.getProperty("logback.configurationFile") != null) {
@@ -34,5 +39,19 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         libraries.addAppender(console);
         context.getLogger("shoal").setLevel(Level.INFO);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
+    }
+
+    /** Sets the level of Shoal's own log; libraries speak from debug on. */
+    static void setLevel(String level) {
+        ((Logger) LoggerFactory.getLogger("shoal")).setLevel(Level.toLevel(level));
+        boolean deep = List.of("debug", "trace").contains(level);
+        ((Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME)).setLevel(deep ? Level.WARN : Level.ERROR);
+    }
+
+    /** Keeps one part of Shoal to warnings, unless the user has asked for a level. */
+    static void onlyWarnings(String logger) {
+        if (System.getProperty(LEVEL_SET) == null) {
+            ((Logger) LoggerFactory.getLogger(logger)).setLevel(Level.WARN);
+        }
     }
 }

@@ -176,7 +176,7 @@ final class DemoCommand implements Callable<Integer> {
 
         @Override
         public String software() {
-            return "shoal " + ShoalCommand.Version.number();
+            return "shoal " + Version.number();
         }
     }
 }

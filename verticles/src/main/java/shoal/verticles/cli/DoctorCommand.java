@@ -130,7 +130,7 @@ final class DoctorCommand implements Callable<Integer> {
             findings.forEach(DoctorCommand::print);
             System.out.println(runs ? "A node can run here." : "A node cannot run here yet: mend what is missing.");
         }
-        return runs ? 0 : Main.EXIT_FAILURE;
+        return runs ? 0 : ExitCodes.FAILURE;
     }
 
     private void ok(String what, String found) {
@@ -319,7 +319,7 @@ final class DoctorCommand implements Callable<Integer> {
     }
 
     private void joining(Profile profile, Endpoint member) {
-        for (JoinCheck.Finding each : JoinCheck.run(profile, member, "shoal " + ShoalCommand.Version.number())) {
+        for (JoinCheck.Finding each : JoinCheck.run(profile, member, "shoal " + Version.number())) {
             Verdict verdict = each.blocks() ? Verdict.MISSING : each.remedy() == null ? Verdict.OK : Verdict.NOTE;
             findings.add(new Finding(each.what(), verdict, each.found(), each.remedy()));
         }

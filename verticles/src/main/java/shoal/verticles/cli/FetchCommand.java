@@ -222,7 +222,7 @@ final class FetchCommand implements Callable<Integer> {
             peer.bus.listen(
                     Addresses.FETCH_PROGRESS,
                     now -> progress.tell(now.name(), now.verifiedBytes(), now.size(), bytes(now.bytesBySource())));
-            Main.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
+            ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
             String serving = Blocking.await(peer.deploy(server)); // what is here is given to others who fetch it too
             Blocking.await(peer.deploy(new PieceFetcherVerticle(

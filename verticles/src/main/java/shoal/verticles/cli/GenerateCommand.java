@@ -201,7 +201,7 @@ final class GenerateCommand implements Callable<Integer> {
                 Stream.concat(Stream.of("--chat", "--context-shift"), mixed),
                 "go with --model; with --at the cluster's machines compute, as they are set up");
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
-        try (var client = new GenerateClient(secret, "shoal " + ShoalCommand.Version.number())) {
+        try (var client = new GenerateClient(secret, "shoal " + Version.number())) {
             var answer = client.generate(
                     Arrays.stream(at.split(",")).map(Endpoint::parse).toList(),
                     new Frame.Generate(prompt, tokens, sampling, stops()),

@@ -84,7 +84,7 @@ final class LocalModel implements AutoCloseable {
             if (!generator.placement().isEmpty()) {
                 System.err.println(generator.placement());
             }
-            generator.passedOver().forEach(note -> System.err.println(Main.printable(note)));
+            generator.passedOver().forEach(note -> System.err.println(ErrorLine.printable(note)));
             return new LocalModel(file, kernels, generator);
         } catch (RuntimeException failure) {
             if (kernels != null) {

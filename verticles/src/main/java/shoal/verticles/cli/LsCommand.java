@@ -116,7 +116,7 @@ final class LsCommand implements Callable<Integer> {
                     "%-12s %,15d  %s%s%n",
                     model.program(),
                     model.size(),
-                    Main.printable(model.name()),
+                    ErrorLine.printable(model.name()),
                     model.projector() == null ? "" : "  (with a projector)");
         }
         System.out.println(models.size() + " in other programs' folders");

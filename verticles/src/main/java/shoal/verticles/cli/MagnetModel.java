@@ -90,7 +90,7 @@ final class MagnetModel {
         peer.bus.listen(
                 Addresses.FETCH_PROGRESS,
                 now -> progress.tell(
-                        Main.printable(now.name()),
+                        ErrorLine.printable(now.name()),
                         now.verifiedBytes(),
                         now.size(),
                         FetchCommand.bytes(now.bytesBySource())));

@@ -82,12 +82,12 @@ public final class Models {
         @Override
         public void note(String line) {
             bar.endLine();
-            System.err.println(Main.printable(line));
+            System.err.println(ErrorLine.printable(line));
         }
 
         @Override
         public void progress(String file, long done, long total) {
-            bar.tell(Main.printable(file), done, total, Map.of());
+            bar.tell(ErrorLine.printable(file), done, total, Map.of());
         }
 
         @Override

@@ -65,6 +65,6 @@ final class Output extends FileOutputStream {
             System.err.println(
                     "shoal: standard output cannot be written: " + reason + ". What was printed is not whole.");
         }
-        return exit == 0 ? Main.EXIT_FAILURE : exit;
+        return exit == 0 ? ExitCodes.FAILURE : exit;
     }
 }

@@ -111,7 +111,7 @@ final class PlanCommand implements Callable<Integer> {
             first.add(Endpoint.parse(address));
         }
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
-        try (var probe = new SwarmProbe(secret, "shoal " + ShoalCommand.Version.number())) {
+        try (var probe = new SwarmProbe(secret, "shoal " + Version.number())) {
             var plans = new ArrayList<JsonNode>();
             for (String plan : probe.plans(first, wish)) {
                 plans.add(JsonMapper.shared().readTree(plan));

@@ -30,7 +30,8 @@ final class ProjectorOptions {
      *
      * @throws MalformedException if the named one does not fit
      */
-    @Nullable Path find(String modelName, Path model) throws IOException {
+    @Nullable
+    Path find(String modelName, Path model) throws IOException {
         PictureInput input;
         try (ModelFile file = ModelFile.open(model)) {
             file.header().requireModel();
@@ -65,7 +66,7 @@ final class ProjectorOptions {
     }
 
     private static void passOver(String why) {
-        System.err.println(Main.printable("a projector is passed over: " + why));
+        System.err.println(ErrorLine.printable("a projector is passed over: " + why));
     }
 
     private static Path checked(Path path, PictureInput input) throws IOException {

@@ -15,7 +15,7 @@ import shoal.verticles.store.StoredFile;
 
 /**
  * Fetches a file from itself, so that a JVM that takes notes ({@code -XX:AOTCacheOutput}) sees what seeding and fetching need. The
- * build runs it; {@link Relaunch} hands the notes to those commands.
+ * build runs it; {@code Relaunch} hands the notes to those commands.
  */
 @Command(name = "rehearse", hidden = true, description = "Fetch a file from this process itself.")
 final class RehearseCommand implements Callable<Integer> {

@@ -19,7 +19,7 @@ import shoal.verticles.store.ModelSplitter;
 
 /**
  * Is a rendezvous, a node and a coordinator at once, until the bundled model has answered through them, so that a JVM that takes notes
- * ({@code -XX:AOTCacheOutput}) sees what a role needs. The build runs it; {@link Relaunch} hands the notes to whatever computes or joins
+ * ({@code -XX:AOTCacheOutput}) sees what a role needs. The build runs it; {@code Relaunch} hands the notes to whatever computes or joins
  * a swarm.
  */
 @Command(name = "rehearse-roles", hidden = true, description = "Run one of each role in this process, and end.")
@@ -35,7 +35,7 @@ final class RehearseRolesCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Path directory = Files.createTempDirectory("shoal-rehearse-");
-        try (var swarm = new LocalSwarm(directory, "shoal " + ShoalCommand.Version.number())) {
+        try (var swarm = new LocalSwarm(directory, "shoal " + Version.number())) {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
             split(directory.resolve(MODEL), seeds);
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);

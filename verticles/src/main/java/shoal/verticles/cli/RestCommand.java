@@ -63,7 +63,7 @@ abstract class RestCommand implements Callable<Integer> {
                 rest,
                 identity,
                 secret == null ? null : ClusterSecret.read(secret),
-                "shoal " + ShoalCommand.Version.number());
+                "shoal " + Version.number());
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("node", target.toString());

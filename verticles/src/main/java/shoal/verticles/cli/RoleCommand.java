@@ -71,10 +71,10 @@ abstract class RoleCommand implements Callable<Integer> {
             throw new ProfileException("the profile's role is " + profile.role() + ", the command is " + role.text()
                     + ". Use one of them for both.");
         }
-        if (System.getProperty(Main.LEVEL_SET) == null) {
-            Main.logLevel(profile.log().level());
+        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+            ConsoleLog.setLevel(profile.log().level());
         }
-        new RoleProcess(profile, role, "shoal " + ShoalCommand.Version.number(), events).run(exitWithStandardInput);
+        new RoleProcess(profile, role, "shoal " + Version.number(), events).run(exitWithStandardInput);
         return CommandLine.ExitCode.OK;
     }
 

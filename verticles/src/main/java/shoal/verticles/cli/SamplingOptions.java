@@ -227,8 +227,9 @@ final class SamplingOptions {
             var unknown = new TreeSet<String>();
             String gbnf = JsonSchemaGrammar.gbnf(parsed, unknown::add);
             if (!unknown.isEmpty()) {
-                System.err.println(Main.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
-                        + String.join("', '", unknown) + "'. Check their spelling."));
+                System.err.println(
+                        ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
+                                + String.join("', '", unknown) + "'. Check their spelling."));
             }
             return gbnf;
         }

@@ -106,8 +106,8 @@ final class SeedCommand implements Callable<Integer> {
             hashing.end();
         }
         peer.store.keepOnly(seeded); // others that it remembers are not meant
-        Main.onlyWarnings(PieceServerVerticle.class.getPackageName()); // all that they tell is printed here
-        Main.onlyWarnings(FileServerVerticle.class.getPackageName());
+        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // all that they tell is printed here
+        ConsoleLog.onlyWarnings(FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
         Blocking.await(peer.deploy(server));
         Endpoint bound = peer.endpoint.bound();

@@ -13,7 +13,7 @@ import picocli.CommandLine.Spec;
         name = "shoal",
         description = "Ordinary machines share a language model.",
         mixinStandardHelpOptions = true,
-        versionProvider = ShoalCommand.Version.class)
+        versionProvider = Version.class)
 final class ShoalCommand implements Runnable {
     /** By the names that stand in their annotations; in the order in which they are listed. */
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
@@ -64,8 +64,8 @@ final class ShoalCommand implements Runnable {
             throw new CommandLine.ParameterException(
                     spec.commandLine(), "--log-level is '" + level + "', allowed are error, warn, info, debug, trace.");
         }
-        System.setProperty(Main.LEVEL_SET, level);
-        Main.logLevel(level);
+        System.setProperty(ConsoleLog.LEVEL_SET, level);
+        ConsoleLog.setLevel(level);
     }
 
     private static Map.Entry<String, Class<?>> entry(String name, Class<?> command) {
@@ -88,18 +88,5 @@ final class ShoalCommand implements Runnable {
     @Override
     public void run() {
         throw new CommandLine.ParameterException(spec.commandLine(), "No command is given.");
-    }
-
-    /** The version of the jar. */
-    static final class Version implements CommandLine.IVersionProvider {
-        static String number() {
-            String version = ShoalCommand.class.getPackage().getImplementationVersion();
-            return version == null ? "(from classes)" : version;
-        }
-
-        @Override
-        public String[] getVersion() {
-            return new String[] {"shoal " + number()};
-        }
     }
 }

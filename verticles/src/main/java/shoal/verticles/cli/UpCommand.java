@@ -71,8 +71,8 @@ final class UpCommand implements Callable<Integer> {
                 projectors.put(files.getLast(), projector);
             }
         }
-        if (System.getProperty(Main.LEVEL_SET) == null) {
-            Main.logLevel("warn");
+        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+            ConsoleLog.setLevel("warn");
         }
         for (String signal : List.of("INT", "TERM")) {
             Signals.on(signal, () -> {
@@ -81,7 +81,7 @@ final class UpCommand implements Callable<Integer> {
             });
         }
         try (SeedLinks seeds = SeedLinks.create(store, files, projectors);
-                var swarm = new LocalSwarm(store, "shoal " + ShoalCommand.Version.number())) {
+                var swarm = new LocalSwarm(store, "shoal " + Version.number())) {
             try {
                 serve(swarm, seeds);
             } finally {
@@ -125,7 +125,7 @@ final class UpCommand implements Callable<Integer> {
                 api,
                 page);
         for (RoleProcess coordinator : coordinators) {
-            System.out.println("ready: " + Main.printable(swarm.awaitServing(coordinator)));
+            System.out.println("ready: " + ErrorLine.printable(swarm.awaitServing(coordinator)));
         }
         System.out.println("More nodes can join with --bootstrap " + swarm.bootstrap() + ". Ctrl-C ends it.");
         swarm.awaitFailure();

@@ -75,7 +75,7 @@ final class VerifyCommand implements Callable<Integer> {
             first.add(Endpoint.parse(address.asString()));
         }
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
-        try (var probe = new SwarmProbe(secret, "shoal " + ShoalCommand.Version.number())) {
+        try (var probe = new SwarmProbe(secret, "shoal " + Version.number())) {
             checks.filesAndRecords(probe, first);
         }
         checks.loaded();

@@ -111,7 +111,7 @@ final class WebDownload {
 
     private void note(String line) {
         progress.endLine();
-        System.err.println(Main.printable(line));
+        System.err.println(ErrorLine.printable(line));
     }
 
     private void requireFree(String name) throws PermanentFailureException {

@@ -189,7 +189,7 @@ class WebServersTest {
             "--out",
             directory.toString()
         };
-        assertEquals(Main.EXIT_FAILURE, Main.run(arguments));
+        assertEquals(ExitCodes.FAILURE, Main.run(arguments));
         assertTrue(server.requests.size() <= 1, server.requests::toString);
     }
 
