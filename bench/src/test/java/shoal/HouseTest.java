@@ -301,6 +301,18 @@ class HouseTest {
                 "codec.gguf",
                 "codec.pipeline");
 
+        // The command line's packages, each after those it may use. Those with commands may use what the entry may.
+        Set<String> belowCli = Set.copyOf(ARROWS.get("verticles.cli"));
+        may("verticles.cli.common", "codec.base");
+        may("verticles.cli.files", "verticles.cli.common");
+        may("verticles.cli.model", "verticles.cli.common", "verticles.cli.files");
+        may("verticles.cli.swarm", "verticles.cli.common", "verticles.cli.files", "verticles.cli.model");
+        for (String commands : List.of("verticles.cli.files", "verticles.cli.model", "verticles.cli.swarm")) {
+            may(commands, belowCli.toArray(String[]::new));
+            may("verticles.cli", commands);
+        }
+        may("verticles.cli", "verticles.cli.common");
+
         // Benches measure the whole: the list of them, then each kind.
         may(
                 "bench",
@@ -316,9 +328,11 @@ class HouseTest {
         may("bench.report");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
-        may("bench.precision", "verticles.cli");
+        may("bench.precision", "verticles.cli.files");
         may("bench.scale", "bench.report", "codec.swarm.world");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
+        may("bench.serving", "verticles.cli.files");
+        may("bench.race", "verticles.cli.files");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
         may(
                 "bench.gpu",
@@ -388,7 +402,7 @@ class HouseTest {
                         "image decoding",
                         under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
                         "verticles.picture"),
-                alone("JLine", under("org.jline"), "verticles.cli"),
+                alone("JLine", under("org.jline"), "verticles.cli.model"),
                 alone("Logback", under("ch.qos.logback"), "verticles.cli"),
                 alone("the schema validator", under("com.networknt"), "verticles.config"),
                 alone(

@@ -22,7 +22,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.ActivationType;
-import shoal.verticles.cli.Models;
+import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.TextFile;
 
 /** Measures perplexity with each encoding between stages and each KV cache type. The stages run in one process, with a swarm's codec. */

@@ -15,8 +15,8 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.ProcessMemory;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
-import shoal.verticles.cli.Models;
 import shoal.verticles.cli.Relaunch;
+import shoal.verticles.cli.files.Models;
 import shoal.verticles.hub.HubUnavailableException;
 
 /** The inference engine beside others, on the same file, with the same threads, taking turns. */

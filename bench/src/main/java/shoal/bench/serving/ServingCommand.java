@@ -12,7 +12,7 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bridge.make.FileType;
-import shoal.verticles.cli.Models;
+import shoal.verticles.cli.files.Models;
 
 /** {@code ./shoal bench serving}: what a swarm of processes on this machine does beside one process, and when stages die. */
 @Command(

@@ -7,6 +7,10 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 
@@ -25,7 +29,7 @@ public final class Main {
         System.exit(output.end(run(args)));
     }
 
-    static int run(String[] args) {
+    public static int run(String[] args) {
         CommandLine line = ShoalCommand.line(args);
         line.setCaseInsensitiveEnumValuesAllowed(true);
         line.setExpandAtFiles(false); // a prompt may begin with @, and --json-schema reads @FILE itself

@@ -7,6 +7,36 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.FetchCommand;
+import shoal.verticles.cli.files.LsCommand;
+import shoal.verticles.cli.files.PinCommand;
+import shoal.verticles.cli.files.PushCommand;
+import shoal.verticles.cli.files.RehearseCommand;
+import shoal.verticles.cli.files.RmCommand;
+import shoal.verticles.cli.files.SeedCommand;
+import shoal.verticles.cli.files.TorrentCommand;
+import shoal.verticles.cli.files.VerifyFileCommand;
+import shoal.verticles.cli.model.ApplyTemplateCommand;
+import shoal.verticles.cli.model.ChatCommand;
+import shoal.verticles.cli.model.ConvertCommand;
+import shoal.verticles.cli.model.GenerateCommand;
+import shoal.verticles.cli.model.InspectCommand;
+import shoal.verticles.cli.model.LogitsCommand;
+import shoal.verticles.cli.model.MakeModelCommand;
+import shoal.verticles.cli.model.PerplexityCommand;
+import shoal.verticles.cli.model.QuantizeCommand;
+import shoal.verticles.cli.model.SplitCommand;
+import shoal.verticles.cli.model.TokenizeCommand;
+import shoal.verticles.cli.swarm.DoctorCommand;
+import shoal.verticles.cli.swarm.JoinCommand;
+import shoal.verticles.cli.swarm.PlanCommand;
+import shoal.verticles.cli.swarm.RehearseRolesCommand;
+import shoal.verticles.cli.swarm.RestCommand;
+import shoal.verticles.cli.swarm.RoleCommand;
+import shoal.verticles.cli.swarm.UpCommand;
+import shoal.verticles.cli.swarm.VerifyCommand;
 
 /** {@code shoal} itself: lists what it can do. */
 @Command(

@@ -1,4 +1,4 @@
-/** The command line: each command is one class; it reads options, calls the launcher or the library, and tells the result. */
+/** The program's entry: it starts the JVM with its flags and picks the command, which is one class in a sub-package. */
 @NullMarked
 package shoal.verticles.cli;
 

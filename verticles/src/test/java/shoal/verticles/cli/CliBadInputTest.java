@@ -30,6 +30,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.verticles.cli.swarm.DoctorCommand;
 import tools.jackson.databind.JsonNode;
 
 /** What a user gets wrong costs one line that names cause and remedy, an exit code, and nothing else. */

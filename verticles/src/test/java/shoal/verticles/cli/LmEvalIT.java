@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
 /** lm-eval scores a published model on two nodes as it scores the same model in transformers. */

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.cli.files.Models;
 
 /** Runs src/test/page/page.test.js, which visits the page of {@code shoal up} in Chromium. */
 final class PageIT {

@@ -14,6 +14,8 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.cli.swarm.CoordinatorDoor;
+import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;

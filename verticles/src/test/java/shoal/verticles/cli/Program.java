@@ -29,12 +29,12 @@ import tools.jackson.databind.json.JsonMapper;
  * The finished jar, started in processes of its own. All that it started, and what those started, ends with {@link #close}; should
  * this JVM die before, roles end too, since their standard input closes.
  */
-final class Program implements AutoCloseable {
+public final class Program implements AutoCloseable {
     static final JsonMapper JSON = JsonMapper.builder().build();
     static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
     static final Path JAR = Path.of(
             System.getProperty("shoal.jar", REPOSITORY.resolve("shoal.jar").toString()));
-    static final Path MODEL = REPOSITORY.resolve("verticles/src/main/resources/models/stories-q8_0.gguf");
+    public static final Path MODEL = REPOSITORY.resolve("verticles/src/main/resources/models/stories-q8_0.gguf");
 
     private static final Set<String> COMPUTING_NOTHING =
             Set.of("rendezvous", "coordinator", "split", "plan", "verify", "pause", "resume", "ls");

@@ -15,6 +15,7 @@ import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.stream.Stream;
 import java.util.zip.ZipFile;
+import shoal.verticles.cli.files.Models;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.web.HttpStatusException;
 import tools.jackson.databind.JsonNode;

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.cli.Models;
+import shoal.verticles.cli.files.Models;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.web.HttpStatusException;
 import tools.jackson.databind.JsonNode;

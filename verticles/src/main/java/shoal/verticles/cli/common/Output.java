@@ -1,0 +1,70 @@
+package shoal.verticles.cli.common;
+
+import java.io.BufferedOutputStream;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Standard output that knows why it could not be written: a {@link PrintStream} tells only that, and only who asks. */
+public final class Output extends FileOutputStream {
+    private static final int BUFFER_BYTES = 8192;
+
+    private volatile @Nullable IOException failure;
+
+    private Output() {
+        super(FileDescriptor.out);
+    }
+
+    /** Nobody gets what a command prints, so it need not go on. {@link #end} says why. */
+    public static final class Lost extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+    }
+
+    /** Takes the place of {@link System#out}. */
+    public static Output install() {
+        var output = new Output();
+        System.setOut(new PrintStream(new BufferedOutputStream(output, BUFFER_BYTES), true, System.out.charset()));
+        return output;
+    }
+
+    /** Shows a piece of a text that is still being made. @throws Lost if it could not be written */
+    public static void show(PrintStream out, String text) {
+        out.print(text);
+        if (out.checkError()) {
+            throw new Lost();
+        }
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+        try {
+            super.write(bytes, offset, length);
+        } catch (IOException lost) {
+            failure = lost;
+            throw lost;
+        }
+    }
+
+    /**
+     * Writes what is left. What was lost makes a failure of a success, in one line; where a reader has gone, as {@code head} does, it is
+     * quiet, as programs are that end by SIGPIPE.
+     *
+     * @return the exit code
+     */
+    public int end(int exit) {
+        System.out.flush();
+        IOException lost = failure;
+        if (lost == null) {
+            return exit;
+        }
+        String reason = String.valueOf(lost.getMessage());
+        if (!reason.toLowerCase(Locale.ROOT).contains("pipe")) {
+            System.err.println(
+                    "shoal: standard output cannot be written: " + reason + ". What was printed is not whole.");
+        }
+        return exit == 0 ? ExitCodes.FAILURE : exit;
+    }
+}

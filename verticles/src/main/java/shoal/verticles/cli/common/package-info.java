@@ -1,0 +1,5 @@
+/** What all commands share: the log, the error line, standard output, progress lines and the version. */
+@NullMarked
+package shoal.verticles.cli.common;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,493 @@
+package shoal.verticles.cli.files;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.LinkText;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.WebAddress;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Torrent;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.hub.HubToken;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.piecefetcher.PieceFetcherVerticle;
+import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.Tokens;
+import shoal.verticles.web.WebClient;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Gets one file from peers whose addresses are given. */
+@Command(
+        name = "fetch",
+        description = "Fetch a file from peers, verify every piece, and go on where an earlier fetch stopped.",
+        mixinStandardHelpOptions = true)
+public final class FetchCommand implements Callable<Integer> {
+    private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "localhost");
+    /** As many as torrent.webSeeds takes. */
+    static final int MAX_WEB_SEEDS = 32;
+
+    private static final int STALL_SECONDS = 120;
+    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    /** So long nothing need be said of who has not answered yet. */
+    static final long QUIET_MILLIS = 5_000;
+
+    /** For others it stays one in so many parts of the time that it took itself. */
+    private static final int STAYS_ONE_IN = 10;
+
+    private static final long MOST_STAYING_MILLIS = 10_000;
+    private static final long UNNOTICED_MILLIS = 1_000;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "MAGNET|INFO_HASH|NAME|TORRENT|URL",
+            description = "What to fetch: a magnet link, an info-hash or pieces root, a name that a peer lists, a"
+                    + " .torrent file, or the http or https address of a file.")
+    @SuppressWarnings("NullAway.Init")
+    private String what;
+
+    @Option(
+            names = "--from",
+            paramLabel = "HOST:PORT",
+            description = "Whom to ask; may be given several times.",
+            arity = "1..*",
+            converter = PeerAddress.class)
+    private List<Endpoint> from = List.of();
+
+    @Option(names = "--out", paramLabel = "DIR", defaultValue = ".", description = "Where the file is to lie.")
+    @SuppressWarnings("NullAway.Init")
+    private Path out;
+
+    @Option(
+            names = "--layers",
+            paramLabel = "A-B",
+            description = "Only the pieces of a model that these layers need, into a sparse file.")
+    private @Nullable String layers;
+
+    @Option(
+            names = "--look-in",
+            paramLabel = "DIR",
+            arity = "1..*",
+            converter = Folder.class,
+            description = "Directories whose GGUF files are used, under any name, before anything is fetched.")
+    private List<Path> lookIn = List.of();
+
+    @Option(
+            names = "--web-seed",
+            paramLabel = "URL",
+            arity = "1..*",
+            converter = WebServer.class,
+            description = "Web servers that have the file, asked last; a URL that ends with a slash is a folder.")
+    private List<URI> webSeeds = List.of();
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "A bearer token for the server of the URL, or for those of --web-seed.")
+    private @Nullable Path tokenFile;
+
+    @Option(
+            names = "--torrent",
+            paramLabel = "FILE",
+            description = "The file's .torrent, where nobody can be asked for what stands in it.")
+    private @Nullable Path torrent;
+
+    @Option(
+            names = "--stall-seconds",
+            paramLabel = "N",
+            description = "Fail when nothing has come for so long; default ${DEFAULT-VALUE}.")
+    private int stallSeconds = STALL_SECONDS;
+
+    @Option(names = "--rate", paramLabel = "BYTES", description = "Bytes a second to fetch at most; 0 for no limit.")
+    private long rate;
+
+    @Option(
+            names = "--peer-rate",
+            paramLabel = "BYTES",
+            description = "Bytes a second to fetch from each source at most; 0 for no limit.")
+    private long peerRate;
+
+    @Option(names = "--json", description = "Print one JSON line a second, and a last one with where bytes came from.")
+    private boolean json;
+
+    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
+    private @Nullable Path secretFile;
+
+    record Target(Hash256 hash, @Nullable String name) {}
+
+    /** An option takes words as long as these convert: what is to be fetched may stand behind them. */
+    private static final class PeerAddress implements ITypeConverter<Endpoint> {
+        @Override
+        public Endpoint convert(String text) {
+            try {
+                return Endpoint.parse(text);
+            } catch (MalformedException other) {
+                throw new TypeConversionException(String.valueOf(other.getMessage()));
+            }
+        }
+    }
+
+    private static final class Folder implements ITypeConverter<Path> {
+        @Override
+        public Path convert(String text) {
+            if (!Files.isDirectory(Home.path(text))) {
+                throw new TypeConversionException("'" + text + "' is no directory");
+            }
+            return Home.path(text);
+        }
+    }
+
+    private static final class WebServer implements ITypeConverter<URI> {
+        @Override
+        public URI convert(String text) {
+            try {
+                return WebAddress.parse(text);
+            } catch (MalformedException other) {
+                throw new TypeConversionException(String.valueOf(other.getMessage()));
+            }
+        }
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        var progress = new TransferProgress(json);
+        if (WebAddress.isMeant(what)) {
+            return fetchAddress(WebAddress.parse(what), progress);
+        }
+        Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(LayerRange.parse(layers));
+        MagnetLink link = MagnetLink.isMeant(what) ? MagnetLink.parse(what) : null;
+        Path torrentFile = torrent == null && link == null ? namedTorrent() : torrent;
+        Metainfo described = torrentFile == null ? null : VerifyFileCommand.readTorrent(torrentFile);
+        var origins = new LinkedHashSet<>(from);
+        if (link != null) {
+            origins.addAll(link.peers());
+        }
+        List<String> servers = allWebSeeds(torrentFile);
+        if (origins.isEmpty() && servers.isEmpty() && lookIn.isEmpty()) {
+            throw new MalformedException("nobody is named to ask. Pass --from HOST:PORT."
+                    + (link == null
+                            ? ""
+                            : " The link has no valid x.pe= or ws=; outside quotes a shell cuts it at the first &."));
+        }
+        WebClient web = webClient(webSeeds);
+        Files.createDirectories(out);
+        try (CommandPeer peer =
+                CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings(servers))) {
+            Target target =
+                    described != null ? target(described, link) : link != null ? target(link) : target(peer, origins);
+            // Perhaps the file is there already, and nobody need be asked.
+            if (described != null) {
+                peer.store.begin(described, 0);
+                peer.store.adoptIfThere(out.resolve(described.name()), described.piecesRoot());
+            } else if (target.name != null && link != null) {
+                peer.store.adoptIfSame(out.resolve(target.name), link.infoHash());
+            } else if (target.name != null) {
+                peer.store.adoptIfThere(out.resolve(target.name), target.hash);
+            }
+            peer.bus.listen(
+                    Addresses.FETCH_PROGRESS,
+                    now -> progress.tell(now.name(), now.verifiedBytes(), now.size(), bytes(now.bytesBySource())));
+            ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
+            var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
+            String serving = Blocking.await(peer.deploy(server)); // what is here is given to others who fetch it too
+            Blocking.await(peer.deploy(new PieceFetcherVerticle(
+                    peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
+            Local.FetchFile wish = target.name == null
+                    ? Local.FetchFile.unnamed(target.hash, part, out)
+                    : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
+            if (lookIn.isEmpty()) { // else it may be busy with what is here
+                String idle = "Nobody has given anything of it yet. It is tried for " + stallSeconds
+                        + " s in all; Ctrl-C ends it.";
+                peer.vertx.setTimer(QUIET_MILLIS, _ -> progress.tellIfIdle(idle));
+            }
+            Local.FileFetched fetched;
+            try {
+                fetched = Blocking.await(peer.bus.ask(Addresses.FETCH, wish));
+            } finally {
+                progress.endLine();
+            }
+            double seconds = progress.seconds();
+            handOn(peer.vertx, server, seconds, progress);
+            StoredFile stored = peer.store.find(fetched.piecesRoot()).orElseThrow();
+            boolean whole = stored.isWhole();
+            Blocking.await(peer.undeploy(serving)); // it would look for pieces where the file no longer is
+            String known = target.name == null || link != null
+                    ? peer.store
+                            .find(new InfoHash(target.hash), wish.name())
+                            .orElse(stored)
+                            .metainfo()
+                            .name()
+                    : target.name;
+            Path path = whole ? place(peer, stored, known) : fetched.path();
+            String note = whole ? "" : ", layers " + layers + " of the model, in a sparse file";
+            tellEnd(bytes(fetched.bytesBySource()), path, fetched.size(), seconds, note);
+            return CommandLine.ExitCode.OK;
+        }
+    }
+
+    /** The .torrent file that the argument names. Peers may list a file of that name too, which is meant if there is none here. */
+    private @Nullable Path namedTorrent() {
+        if (!what.toLowerCase(Locale.ROOT).endsWith(".torrent")) {
+            return null;
+        }
+        Path file = Home.path(what);
+        return from.isEmpty() || Files.exists(file) ? file : null;
+    }
+
+    /** Those of the options, then as many of the link's and the torrent's as there is room for. */
+    private List<String> allWebSeeds(@Nullable Path torrentFile) throws IOException {
+        var all = new LinkedHashSet<>(webSeeds);
+        if (MagnetLink.isMeant(what)) {
+            all.addAll(MagnetLink.webSeeds(what));
+        }
+        if (torrentFile != null) {
+            all.addAll(Torrent.webSeeds(Files.readAllBytes(torrentFile)));
+        }
+        return all.stream()
+                .limit(Math.max(MAX_WEB_SEEDS, webSeeds.size()))
+                .map(URI::toString)
+                .toList();
+    }
+
+    /** @param typed the addresses that get the token; those inside a link or a torrent were chosen by somebody else */
+    private WebClient webClient(List<URI> typed) throws IOException {
+        Tokens tokens = new HubToken(System.getenv());
+        if (tokenFile != null) {
+            if (typed.isEmpty()) {
+                throw new MalformedException("--token-file has no server to go to. Name it with --web-seed.");
+            }
+            String token = Tokens.parse(TextFile.read(tokenFile), tokenFile.toString());
+            if (token.isEmpty()) {
+                throw new MalformedException(tokenFile + " is empty. Put the access token there.");
+            }
+            for (URI address : typed) {
+                tokens = tokens.with(address, token);
+            }
+        }
+        return new WebClient(System.getenv(), tokens);
+    }
+
+    /** What stands in a profile by default is right, and need not be checked. */
+    private ProfileReader settings(List<String> servers) {
+        var settings = new ProfileReader();
+        if (stallSeconds != STALL_SECONDS) {
+            settings.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
+        }
+        if (rate != 0) {
+            settings.option("--rate", "download.bytesPerSecond", rate);
+        }
+        if (peerRate != 0) {
+            settings.option("--peer-rate", "download.bytesPerSecondPerPeer", peerRate);
+        }
+        if (!lookIn.isEmpty()) {
+            settings.option(
+                    "--look-in",
+                    "store.lookIn",
+                    lookIn.stream().map(Path::toString).toList());
+        }
+        if (!servers.isEmpty()) {
+            settings.option("--web-seed", "torrent.webSeeds", servers);
+        }
+        return settings;
+    }
+
+    /** The link's label is only a guess at the file's name, by which a copy on this machine can be found without a peer. */
+    static Target target(MagnetLink link) {
+        try {
+            String guess = Metainfo.checkName(Objects.requireNonNullElse(link.name(), ""));
+            return new Target(link.infoHash().hash(), Path.of(guess).toString());
+        } catch (MalformedException | InvalidPathException noFileName) {
+            return new Target(link.infoHash().hash(), null);
+        }
+    }
+
+    private Target target(Metainfo described, @Nullable MagnetLink link) {
+        String hash =
+                link != null ? link.infoHash().toHex() : LinkText.clean(what).toLowerCase(Locale.ROOT);
+        if (torrent != null
+                && !what.equals(described.name())
+                && !hash.equals(described.infoHash().toHex())
+                && !hash.equals(described.piecesRoot().toHex())) {
+            throw new MalformedException(
+                    torrent + " is that of " + described + ", not of " + (link == null ? what : hash) + ".");
+        }
+        return new Target(described.infoHash().hash(), described.name());
+    }
+
+    private Integer fetchAddress(URI address, TransferProgress progress) throws IOException {
+        if (layers != null) {
+            throw new MalformedException("--layers needs a hash to check pieces by. Name the file by its info-hash, and"
+                    + " give the address with --web-seed.");
+        }
+        Files.createDirectories(out);
+        WebDownload.Done done;
+        try {
+            long limit = rate == 0 ? peerRate : peerRate == 0 ? rate : Math.min(rate, peerRate);
+            done = new WebDownload(address, out, out.resolve(".shoal"), limit, progress)
+                    .run(webClient(List.of(address)));
+        } finally {
+            progress.endLine();
+        }
+        var bytes = bytes(Map.of(Local.Source.HTTP, done.http(), Local.Source.LOCAL, done.local()));
+        tellEnd(
+                bytes,
+                done.path(),
+                done.metainfo().length(),
+                progress.seconds(),
+                ", info-hash " + done.metainfo().infoHash() + "; nothing but the server's word says what it is");
+        return CommandLine.ExitCode.OK;
+    }
+
+    /** Others who fetch the same would have to get from its seeder once more what only this machine has: it stays for them a little. */
+    private static void handOn(Vertx vertx, PieceServerVerticle server, double seconds, TransferProgress progress) {
+        long mostMillis = Math.clamp((long) (seconds * 1000 / STAYS_ONE_IN), 1, MOST_STAYING_MILLIS);
+        Future<?> alone = server.untilAlone(mostMillis);
+        long telling = vertx.setTimer(
+                UNNOTICED_MILLIS,
+                _ -> progress.remark("All of it is here. Others still fetch from here; this ends in "
+                        + mostMillis / 1000 + " s at the latest."));
+        Blocking.await(alone);
+        vertx.cancelTimer(telling);
+    }
+
+    private void tellEnd(Map<String, Long> bytes, Path path, long size, double seconds, String note) {
+        if (json) {
+            var done = new LinkedHashMap<String, Object>();
+            done.put("bytes", bytes);
+            done.put("seconds", Math.round(seconds * 1000) / 1000.0);
+            done.put("path", path.toString());
+            System.out.println(JsonMapper.shared().writeValueAsString(done));
+        } else {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%s: %,d bytes in %.1f s%s%s%n",
+                    path,
+                    size,
+                    seconds,
+                    note.startsWith(", info-hash") ? "" : ", every piece verified",
+                    note);
+        }
+    }
+
+    /** Any free port, so that others who fetch the file can ask for pieces; on loopback if all who are asked are there. */
+    private static Endpoint listenAt(Set<Endpoint> origins) {
+        boolean near = origins.stream().allMatch(origin -> LOOPBACK.contains(origin.host()));
+        return new Endpoint(near ? "127.0.0.1" : "0.0.0.0", 0);
+    }
+
+    /** Reads what is wanted; a name is asked of the peers. */
+    private Target target(CommandPeer peer, Set<Endpoint> origins) {
+        String hash = LinkText.clean(what).toLowerCase(Locale.ROOT);
+        if (hash.matches("[0-9a-f]{64}")) {
+            return new Target(Hash256.parse(hash), null);
+        }
+        Metainfo.checkName(what);
+        if (origins.isEmpty()) {
+            throw new MalformedException("only peers can be asked for a name. Pass --from HOST:PORT, or say what '"
+                    + what + "' is by its magnet link, info-hash or --torrent.");
+        }
+        var found = new LinkedHashSet<Hash256>();
+        var names = new LinkedHashSet<String>();
+        var refusals = new ArrayList<String>();
+        for (Endpoint origin : origins) {
+            try {
+                Frame answer = Blocking.await(peer.endpoint
+                        .connect(origin)
+                        .compose(connection -> connection.ask(StreamKind.PIECES, new Frame.ListFiles(), PATIENCE)));
+                if (answer instanceof Frame.FileList(List<Frame.FileEntry> files)) {
+                    files.forEach(file -> names.add(file.name()));
+                    files.stream().filter(file -> file.name().equals(what)).forEach(file -> found.add(file.infoHash()));
+                }
+            } catch (PeerRefusedException refused) {
+                refusals.add(String.valueOf(refused.getMessage()));
+            }
+        }
+        if (found.size() == 1) {
+            return new Target(found.iterator().next(), what);
+        }
+        throw new MalformedException(
+                found.isEmpty()
+                        ? "nobody who was asked has a file named '" + what + "'. "
+                                + (names.isEmpty() ? String.join(" ", refusals) : "There are " + names + ".")
+                        : "'" + what + "' is the name of " + found.size() + " files; name one by its info-hash: "
+                                + found);
+    }
+
+    /** Moves the file out of the store, to where the user wants it. Nobody waits for the disk, and no note claims that it is there. */
+    private Path place(CommandPeer peer, StoredFile file, String name) throws IOException {
+        Path fetched = file.path();
+        Path own = out.resolve(file.metainfo().name());
+        if (Files.exists(own) && Files.isSameFile(own, fetched)) {
+            return own; // it was there before; a magnet link may have called it something else
+        }
+        boolean ours = fetched.startsWith(peer.store.shardsDirectory());
+        Path target = out.resolve(ours ? String.valueOf(fetched.getFileName()) : name);
+        if (Files.exists(target)
+                && Files.size(target) == file.metainfo().length()
+                && peer.store.adopt(target).piecesRoot().equals(file.piecesRoot())) {
+            if (ours) { // it has come there meanwhile
+                Files.delete(fetched);
+            }
+            return target;
+        }
+        if (Files.exists(target)) {
+            throw new IOException(target + " exists with other content, so the file stays at " + fetched
+                    + ". Move it aside, or choose another --out.");
+        }
+        return ours ? Files.move(fetched, target, StandardCopyOption.ATOMIC_MOVE) : link(fetched, target);
+    }
+
+    /** A file that lies elsewhere on this machine appears under its name without a copy. */
+    private static Path link(Path there, Path target) throws IOException {
+        try {
+            return Files.createLink(target, there);
+        } catch (IOException | UnsupportedOperationException otherDisk) {
+            return Files.createSymbolicLink(target, there);
+        }
+    }
+
+    static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
+        var bytes = new LinkedHashMap<String, Long>();
+        for (Local.Source source : Local.Source.values()) {
+            bytes.put(source.name().toLowerCase(Locale.ROOT), bySource.getOrDefault(source, 0L));
+        }
+        return bytes;
+    }
+}

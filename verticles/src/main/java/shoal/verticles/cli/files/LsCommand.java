@@ -1,0 +1,166 @@
+package shoal.verticles.cli.files;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.hub.LibraryModel;
+import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.WebPart;
+import tools.jackson.databind.json.JsonMapper;
+
+/** What this machine holds. */
+@Command(
+        name = "ls",
+        description = "List what a store holds: how much of each file, whether it is pinned, and what uses it.",
+        mixinStandardHelpOptions = true)
+public final class LsCommand implements Callable<Integer> {
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private StoreOptions store;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    private boolean json;
+
+    @Option(
+            names = "--all",
+            description = "Also list the models of Hugging Face's cache, Ollama, LM Studio and llama.cpp.")
+    private boolean withOthers;
+
+    @Override
+    public Integer call() throws IOException {
+        List<LibraryModel> others = withOthers ? new ModelLibraries(System.getenv()).models() : List.of();
+        StoreCatalog catalog = withOthers && store.isAbsent()
+                ? StoreCatalog.absent(StoredModels.of(System.getenv()).root())
+                : store.catalog();
+        List<StoreCatalog.Item> items = catalog.items();
+        List<WebPart.Left> fromWeb = catalog.fromWeb();
+        long own = items.stream()
+                        .filter(item -> !item.elsewhere())
+                        .mapToLong(StoreCatalog.Item::heldBytes)
+                        .sum()
+                + fromWeb.stream().mapToLong(WebPart.Left::heldBytes).sum();
+        if (json) {
+            var all = new LinkedHashMap<String, Object>();
+            all.put("store", catalog.root().toString());
+            all.put("open_in", catalog.openIn().isEmpty() ? null : catalog.openIn());
+            all.put("bytes", own);
+            all.put("files", items.stream().map(LsCommand::described).toList());
+            all.put("from_web", fromWeb.stream().map(LsCommand::described).toList());
+            if (withOthers) {
+                all.put(
+                        "other_programs",
+                        others.stream().map(LsCommand::described).toList());
+            }
+            System.out.println(JsonMapper.shared().writeValueAsString(all));
+            return CommandLine.ExitCode.OK;
+        }
+        for (StoreCatalog.Item item : items) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%-40s %15s  %s  %s%s%s%n",
+                    item.metainfo().name(),
+                    item.isWhole()
+                            ? String.format(Locale.ROOT, "%,d", item.heldBytes())
+                            : String.format(
+                                    Locale.ROOT,
+                                    "%,d of %,d",
+                                    item.heldBytes(),
+                                    item.metainfo().length()),
+                    item.metainfo().infoHash().toHex().substring(0, 16),
+                    item.pinned() ? "pinned " : "",
+                    item.elsewhere() ? "at " + item.path() + " " : "",
+                    item.users().isEmpty() ? "" : "used for " + String.join(", ", item.users()));
+        }
+        for (WebPart.Left left : fromWeb) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%-40s %15s  %s  from %s%n",
+                    left.name(),
+                    left.size() < 0
+                            ? String.format(Locale.ROOT, "%,d of ?", left.heldBytes())
+                            : String.format(Locale.ROOT, "%,d of %,d", left.heldBytes(), left.size()),
+                    left.hash().substring(0, 16),
+                    left.address());
+        }
+        System.out.printf(
+                Locale.ROOT,
+                "%d files, %,d bytes in %s%s%n",
+                items.size() + fromWeb.size(),
+                own,
+                catalog.root(),
+                catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
+        for (Path below : catalog.storesBelow()) {
+            System.out.println("another store lies below: shoal ls --store " + below);
+        }
+        if (withOthers) {
+            print(others);
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    private static void print(List<LibraryModel> models) {
+        System.out.println();
+        for (LibraryModel model : models) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%-12s %,15d  %s%s%n",
+                    model.program(),
+                    model.size(),
+                    ErrorLine.printable(model.name()),
+                    model.projector() == null ? "" : "  (with a projector)");
+        }
+        System.out.println(models.size() + " in other programs' folders");
+    }
+
+    private static Map<String, Object> described(LibraryModel model) {
+        var file = new LinkedHashMap<String, Object>();
+        file.put("name", model.name());
+        file.put("program", model.program());
+        file.put("path", model.path().toString());
+        file.put("size", model.size());
+        file.put(
+                "projector",
+                model.projector() == null ? null : model.projector().toString());
+        return file;
+    }
+
+    private static Map<String, Object> described(WebPart.Left left) {
+        var file = new LinkedHashMap<String, Object>();
+        file.put("name", left.name());
+        file.put("path", left.path().toString());
+        file.put("size", left.size() < 0 ? null : left.size());
+        file.put("held", left.heldBytes());
+        file.put("address", left.address());
+        file.put("address_hash", left.hash());
+        return file;
+    }
+
+    private static Map<String, Object> described(StoreCatalog.Item item) {
+        var file = new LinkedHashMap<String, Object>();
+        file.put("name", item.metainfo().name());
+        file.put("path", item.path().toString());
+        file.put("size", item.metainfo().length());
+        file.put("held", item.heldBytes());
+        file.put("whole", item.isWhole());
+        file.put("elsewhere", item.elsewhere());
+        file.put("info_hash", item.metainfo().infoHash().toHex());
+        file.put("pieces_root", item.metainfo().piecesRoot().toHex());
+        file.put("pinned", item.pinned());
+        file.put("used_for", item.users());
+        file.put(
+                "last_use",
+                item.lastUse().equals(Instant.EPOCH) ? null : item.lastUse().toString());
+        return file;
+    }
+}

@@ -1,0 +1,101 @@
+package shoal.verticles.cli.files;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.make.FileType;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.hub.ResolveListener;
+
+/** Resolves model names for commands and benches, with this process' environment and with progress on standard error. */
+public final class Models {
+    /** The help text of an option that takes a model. */
+    public static final String HELP =
+            "A GGUF file, a folder or hf.co/OWNER/REPO (both may end in a type such as :Q4_K_M),"
+                    + " a magnet link, or a name from 'shoal ls --all'.";
+
+    private Models() {}
+
+    /** As {@link ModelResolver#resolve}, and also for magnet links and names in the store. */
+    public static Path resolve(String name) throws IOException {
+        return resolve(name, System.getenv());
+    }
+
+    static Path resolve(String name, Map<String, String> environment) throws IOException {
+        try (var display = new Display()) {
+            if (MagnetLink.isMeant(name)) {
+                return new MagnetModel(name, environment).resolve(display.bar);
+            }
+            boolean mayBeStored = !name.contains("/") && !new File(name).exists();
+            Path stored = mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
+            return stored != null ? stored : new ModelResolver(environment, display).resolve(name);
+        }
+    }
+
+    /** For commands that take any file: the path itself, or else the files of the model that 'shoal ls --all' shows under this name. */
+    static List<Path> files(List<Path> typed) throws IOException {
+        var files = new ArrayList<Path>();
+        for (Path path : typed) {
+            Path model = Files.exists(path) ? null : listed(path.toString());
+            if (model == null) {
+                files.add(path);
+            } else {
+                SplitSet.fileNames(String.valueOf(model.getFileName()))
+                        .forEach(part -> files.add(model.resolveSibling(part)));
+            }
+        }
+        return files;
+    }
+
+    private static @Nullable Path listed(String name) throws IOException {
+        Path stored = StoredModels.of(System.getenv()).find(name);
+        return stored != null || new ModelLibraries(System.getenv()).find(name) == null ? stored : resolve(name);
+    }
+
+    /** As {@link ModelResolver#projectors}. */
+    public static List<Path> projectors(String name, Path model) throws IOException {
+        try (var display = new Display()) {
+            return MagnetLink.isMeant(name)
+                    ? ModelResolver.projectorsBeside(model)
+                    : new ModelResolver(System.getenv(), display).projectors(name, model);
+        }
+    }
+
+    /** As {@link ModelResolver#checkpoint}. */
+    public static ModelResolver.Checkpoint checkpoint(String name, @Nullable FileType type, Path output)
+            throws IOException {
+        try (var display = new Display()) {
+            return new ModelResolver(System.getenv(), display).checkpoint(name, type, output);
+        }
+    }
+
+    private static final class Display implements ResolveListener, AutoCloseable {
+        private final TransferProgress bar = new TransferProgress(false);
+
+        @Override
+        public void note(String line) {
+            bar.endLine();
+            System.err.println(ErrorLine.printable(line));
+        }
+
+        @Override
+        public void progress(String file, long done, long total) {
+            bar.tell(ErrorLine.printable(file), done, total, Map.of());
+        }
+
+        @Override
+        public void close() {
+            bar.endLine();
+        }
+    }
+}

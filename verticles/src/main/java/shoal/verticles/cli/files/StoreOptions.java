@@ -1,0 +1,48 @@
+package shoal.verticles.cli.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.store.StoreCatalog;
+
+/** Which store a command looks at: the one that a profile names, or a directory. */
+final class StoreOptions {
+    @Option(names = "--config", paramLabel = "FILE", description = "The profile that names the store.")
+    private @Nullable Path config;
+
+    @Option(
+            names = "--store",
+            paramLabel = "DIR",
+            description =
+                    "store.directory: the store itself; else what the profile says, SHOAL_STORE, or models_cache.")
+    private @Nullable Path directory;
+
+    /** Whether no store is named and the default one has not been made yet. */
+    boolean isAbsent() {
+        return config == null
+                && directory == null
+                && !Files.exists(StoredModels.of(System.getenv()).root());
+    }
+
+    StoreCatalog catalog() throws IOException {
+        var reader = new ProfileReader();
+        if (config != null) {
+            reader.file(config);
+        }
+        if (directory != null) {
+            reader.option("--store", "store.directory", directory.toString());
+        } else if (config == null) {
+            reader.option(
+                    StoredModels.VARIABLE,
+                    "store.directory",
+                    StoredModels.of(System.getenv()).root().toString());
+        }
+        Profile profile = reader.read();
+        return StoreCatalog.open(
+                profile.store().directoryPath(), profile.store().shardsPath());
+    }
+}

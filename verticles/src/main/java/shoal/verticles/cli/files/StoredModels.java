@@ -1,0 +1,68 @@
+package shoal.verticles.cli.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.Home;
+import shoal.verticles.store.StoreCatalog;
+
+/** The files of the default store and of the stores directly below it, as commands that take a model see them. */
+record StoredModels(Path root) {
+    static final String VARIABLE = "SHOAL_STORE";
+
+    static StoredModels of(Map<String, String> environment) {
+        String named = environment.getOrDefault(VARIABLE, "").strip();
+        return new StoredModels(
+                Path.of(named.isEmpty() ? "models_cache" : Home.of(environment).expand(named)));
+    }
+
+    List<StoreCatalog.Item> items() throws IOException {
+        var items = new ArrayList<StoreCatalog.Item>();
+        if (Files.isDirectory(root)) {
+            StoreCatalog top = catalog(root);
+            items.addAll(top.items());
+            for (Path below : top.storesBelow()) {
+                items.addAll(catalog(below).items());
+            }
+        }
+        return items;
+    }
+
+    /** The store to download into: the default one, or one below it while a node has that open. */
+    Path writable() throws IOException {
+        return Files.isDirectory(root) && !catalog(root).openIn().isEmpty() ? root.resolve("fetched") : root;
+    }
+
+    /** The file that a name or the first digits of a hash mean; null if there is none. */
+    @Nullable
+    Path find(String name) throws IOException {
+        List<StoreCatalog.Item> named =
+                items().stream().filter(item -> item.isCalled(name)).toList();
+        List<StoreCatalog.Item> whole =
+                named.stream().filter(StoreCatalog.Item::isWhole).toList();
+        if (named.isEmpty()) {
+            return null;
+        }
+        if (whole.isEmpty()) {
+            throw new IOException(
+                    "only a part of " + name + " is in " + root + ". Give its magnet link to fetch the rest.");
+        }
+        List<String> hashes = whole.stream()
+                .map(item -> item.metainfo().piecesRoot().toHex())
+                .distinct()
+                .toList();
+        if (hashes.size() > 1) {
+            throw new IOException("'" + name + "' means " + hashes.size() + " files in " + root
+                    + ". Name one by its hash: " + String.join(", ", hashes));
+        }
+        return whole.getFirst().path();
+    }
+
+    private static StoreCatalog catalog(Path store) throws IOException {
+        return StoreCatalog.open(store, store.resolve("shards"));
+    }
+}

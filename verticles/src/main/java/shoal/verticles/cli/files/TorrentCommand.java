@@ -1,0 +1,82 @@
+package shoal.verticles.cli.files;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.bridge.hash.BlockHashers;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.cli.common.ProgressLine;
+import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.FileWriter;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Hashes a file and writes its .torrent. */
+@Command(
+        name = "torrent",
+        description = "Write the .torrent of a file (BitTorrent v2), and print its hashes and magnet link.",
+        mixinStandardHelpOptions = true)
+public final class TorrentCommand implements Callable<Integer> {
+    @Parameters(index = "0", paramLabel = "FILE", description = "The file to share.")
+    @SuppressWarnings("NullAway.Init")
+    private Path file;
+
+    @Option(
+            names = "--out",
+            paramLabel = "FILE",
+            description = "Where to write it, a file or a folder; else FILE.torrent.")
+    private @Nullable Path out;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws IOException {
+        Metainfo metainfo = hash(file);
+        String name = file.getFileName() + ".torrent";
+        Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;
+        FileWriter.writeAtomically(target, ByteBuffer.wrap(metainfo.toTorrent()), false);
+        if (json) {
+            var line = new LinkedHashMap<String, Object>();
+            line.put("name", metainfo.name());
+            line.put("size", metainfo.length());
+            line.put("info_hash", metainfo.infoHash().toHex());
+            line.put("pieces_root", metainfo.piecesRoot().toHex());
+            line.put("piece_length", metainfo.pieceLength());
+            line.put("magnet", metainfo.magnetLink().toString());
+            line.put("path", target.toString());
+            System.out.println(JsonMapper.shared().writeValueAsString(line));
+            return CommandLine.ExitCode.OK;
+        }
+        System.out.println("info-hash    " + metainfo.infoHash());
+        System.out.println("pieces root  " + metainfo.piecesRoot());
+        System.out.println("magnet       " + metainfo.magnetLink());
+        System.out.println("written to   " + target);
+        return CommandLine.ExitCode.OK;
+    }
+
+    /** One pass over a file. @throws IOException in one line if it is missing, no file, or empty */
+    static Metainfo hash(Path file) throws IOException {
+        if (!Files.exists(file)) {
+            throw new NoSuchFileException(file.toString());
+        }
+        if (!Files.isRegularFile(file)) {
+            throw new IOException(file + " is no file. Name a single file; a directory is shared file by file.");
+        }
+        var progress = new ProgressLine("hashing " + file);
+        progress.bytes(Files.size(file)); // all of it by several threads, which tell nothing in between
+        try {
+            return new FileHasher(BlockHashers.best()).hash(file);
+        } finally {
+            progress.end();
+        }
+    }
+}

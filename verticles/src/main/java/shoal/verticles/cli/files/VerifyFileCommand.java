@@ -1,0 +1,94 @@
+package shoal.verticles.cli.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.bridge.hash.BlockHashers;
+import shoal.codec.base.MalformedException;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.store.FileHasher;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Compares a file with a .torrent. */
+@Command(
+        name = "verify-file",
+        description = "Compare a file with a .torrent, piece by piece. Exit code 1 if a piece is wrong or missing.",
+        mixinStandardHelpOptions = true)
+public final class VerifyFileCommand implements Callable<Integer> {
+    private static final long MAX_TORRENT_BYTES = 64 << 20;
+
+    @Parameters(index = "0", paramLabel = "FILE", description = "The file.")
+    @SuppressWarnings("NullAway.Init")
+    private Path file;
+
+    @Option(names = "--torrent", required = true, paramLabel = "FILE", description = "What it must be.")
+    @SuppressWarnings("NullAway.Init")
+    private Path torrent;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws IOException {
+        Metainfo metainfo = readTorrent(torrent);
+        if (!Files.isRegularFile(file)) {
+            throw new IOException(file + (Files.exists(file) ? " is no file." : " does not exist."));
+        }
+        long size = Files.size(file);
+        List<Integer> wrong = new FileHasher(BlockHashers.best()).wrongPieces(file, metainfo);
+        int count = metainfo.pieces().count();
+        boolean right = wrong.isEmpty() && size == metainfo.length();
+        if (json) {
+            var line = new LinkedHashMap<String, Object>();
+            line.put("ok", right);
+            line.put("info_hash", metainfo.infoHash().toHex());
+            line.put("size", size);
+            line.put("expected_size", metainfo.length());
+            line.put("pieces", count);
+            line.put("wrong_pieces", wrong);
+            System.out.println(JsonMapper.shared().writeValueAsString(line));
+        } else if (right) {
+            System.out.printf(Locale.ROOT, "%s: all %,d pieces are right%n", file, count);
+        } else {
+            String sizes = size == metainfo.length()
+                    ? ""
+                    : String.format(Locale.ROOT, " It has %,d bytes, expected %,d.", size, metainfo.length());
+            System.err.printf(
+                    Locale.ROOT,
+                    "shoal: %s: %,d of %,d pieces are wrong%s.%s Fetch it into another folder with --look-in %s:"
+                            + " of a GGUF file only these will travel.%n",
+                    file,
+                    wrong.size(),
+                    count,
+                    wrong.isEmpty() ? "" : ", the first is piece " + wrong.getFirst(),
+                    sizes,
+                    file.toAbsolutePath().getParent());
+        }
+        return right ? CommandLine.ExitCode.OK : CommandLine.ExitCode.SOFTWARE;
+    }
+
+    /** @throws IOException if it can't be read @throws MalformedException if it is no torrent of one file */
+    static Metainfo readTorrent(Path torrent) throws IOException {
+        if (!Files.isRegularFile(torrent)) {
+            throw new IOException(torrent + (Files.exists(torrent) ? " is no file." : " does not exist."));
+        }
+        if (Files.size(torrent) > MAX_TORRENT_BYTES) {
+            throw new MalformedException(
+                    torrent + " has " + Files.size(torrent) + " bytes; a .torrent has at most " + MAX_TORRENT_BYTES);
+        }
+        try {
+            return Metainfo.parse(Files.readAllBytes(torrent));
+        } catch (MalformedException malformed) {
+            throw new MalformedException(
+                    torrent + ": this is no .torrent of one file: " + malformed.getMessage(), malformed);
+        }
+    }
+}

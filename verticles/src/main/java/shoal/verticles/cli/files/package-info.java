@@ -1,0 +1,5 @@
+/** The commands that move files or manage the store, and the lookup of a model's file by its name. */
+@NullMarked
+package shoal.verticles.cli.files;
+
+import org.jspecify.annotations.NullMarked;

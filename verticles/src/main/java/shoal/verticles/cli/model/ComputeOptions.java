@@ -1,0 +1,120 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.ToLongBiFunction;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.SplitKernels;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.gguf.Gguf;
+
+/** With what a whole model computes in this process, as options. */
+final class ComputeOptions {
+    @Option(
+            names = "--context",
+            paramLabel = "N",
+            description = "Most tokens of prompt and answer together (default: as many as the model is made for).")
+    private @Nullable Integer context;
+
+    @Option(
+            names = "--cache-type",
+            paramLabel = "TYPE",
+            defaultValue = LocalModel.DEFAULT_CACHE,
+            description = "How keys and values are kept: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
+    @SuppressWarnings("NullAway.Init")
+    private String cacheType;
+
+    @Option(names = "--kernels", paramLabel = "NAME", description = "auto, native, vector, scalar, opencl or cuda.")
+    private @Nullable String kernels;
+
+    @Option(
+            names = "--device",
+            paramLabel = "NAME",
+            description = "auto, cpu, or one that doctor lists, such as opencl:0; several with commas between them.")
+    private @Nullable String device;
+
+    @Option(
+            names = "--device-layers",
+            paramLabel = "N",
+            defaultValue = "auto",
+            description = "How many layers the device takes, the CPU the rest; auto for as many as fit.")
+    @SuppressWarnings("NullAway.Init")
+    private String deviceLayers;
+
+    @Option(
+            names = "--threads",
+            defaultValue = "0",
+            paramLabel = "N",
+            description = "Computing threads, 0 for one a core.")
+    private int threads;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private MemoryOptions memoryOptions;
+
+    /** How many snapshots there is memory for, once a model is open. */
+    private int snapshots;
+
+    /** How many positions a sequence will have at most, told by the model's metadata and tokenizer. */
+    interface Positions extends ToLongBiFunction<Gguf, Tokenizer> {}
+
+    /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
+    LocalModel open(Path model, Positions positions) throws IOException {
+        LocalModel opened = LocalModel.open(
+                model,
+                provider(),
+                threads,
+                KernelSettings.deviceLayers(deviceLayers),
+                cacheType,
+                maxContext(),
+                (header, tokenizer) -> {
+                    int trained = Architectures.config(header).contextLength();
+                    if (context != null && (context < 1 || context > trained)) {
+                        throw new IllegalArgumentException(
+                                "--context is " + context + ", allowed are 1.." + trained + " for this model");
+                    }
+                    long most = Math.min(maxContext(), positions.applyAsLong(header, tokenizer));
+                    memoryOptions.requireWholeModel(header, most, cacheType);
+                    snapshots = memoryOptions.mostSnapshots(header, most, cacheType);
+                });
+        opened.generator().limitSnapshots(snapshots);
+        return opened;
+    }
+
+    /** 0 for one a core. */
+    int threads() {
+        return threads;
+    }
+
+    private int maxContext() {
+        return context == null ? ModelConfig.MAX_CONTEXT : context;
+    }
+
+    /** How many positions of a model there is memory for. */
+    int mostPositions(LocalModel model) {
+        return memoryOptions.mostPositions(model.header(), cacheType, snapshots);
+    }
+
+    /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */
+    LocalModel openDraft(Path draft, LocalModel model, long positions) throws IOException {
+        return LocalModel.open(
+                draft,
+                provider(),
+                threads,
+                SplitKernels.AS_MANY_AS_FIT,
+                LocalModel.DEFAULT_CACHE,
+                maxContext(),
+                (header, _) -> memoryOptions.requireDraftFor(
+                        model.header(), header, Math.min(maxContext(), positions), cacheType));
+    }
+
+    /** The kernels by name, or null for the fastest. */
+    private @Nullable String provider() {
+        return KernelSettings.providerFor(kernels, device);
+    }
+}

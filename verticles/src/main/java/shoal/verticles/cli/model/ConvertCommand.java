@@ -1,0 +1,101 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.make.FileType;
+import shoal.bridge.model.ModelFile;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.GgmlType;
+import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.hub.ModelResolver;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Converts a safetensors checkpoint to a GGUF file. */
+@Command(
+        name = "convert",
+        description = "Convert a safetensors model (Llama, Mistral, Qwen 2, Qwen 3, Gemma 3) to a GGUF file.",
+        mixinStandardHelpOptions = true)
+public final class ConvertCommand implements Callable<Integer> {
+    @Parameters(
+            index = "0",
+            paramLabel = "MODEL",
+            description = "A folder with config.json, a tokenizer and safetensors, or hf.co/OWNER/REPO.")
+    @SuppressWarnings("NullAway.Init")
+    private String modelName;
+
+    @Parameters(index = "1", paramLabel = "OUT", description = "The file to write.")
+    @SuppressWarnings("NullAway.Init")
+    private Path out;
+
+    @Parameters(
+            index = "2",
+            arity = "0..1",
+            paramLabel = "TYPE",
+            description =
+                    "F32, F16, BF16, Q8_0, Q4_0, Q4_1, Q5_0, Q5_1, IQ4_NL, Q4_K_S, Q4_K_M, Q5_K_S, Q5_K_M or Q6_K."
+                            + " Default: the publisher's precision.")
+    private @Nullable String type;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws IOException {
+        if (type == null
+                && ModelConverter.types().stream()
+                        .anyMatch(known -> known.name().equalsIgnoreCase(out.toString()))) {
+            throw new ProfileException(
+                    out + " is a type. Name the file to write before it: shoal convert MODEL model.gguf " + out);
+        }
+        FileType wanted = type == null ? null : FileType.of(type, ModelConverter.types());
+        ModelResolver.Checkpoint source =
+                Models.checkpoint(modelName, wanted, out.toAbsolutePath().resolveSibling(""));
+        var progress = new TransferProgress(false);
+        String label = String.valueOf(out.getFileName());
+        try {
+            ModelConverter.convert(
+                    source.folder(), out, source.type(), (done, total) -> progress.tell(label, done, total, Map.of()));
+        } catch (MalformedException refused) {
+            throw new MalformedException(modelName + ": " + refused.getMessage(), refused);
+        } finally {
+            progress.endLine();
+        }
+        report();
+        return CommandLine.ExitCode.OK;
+    }
+
+    private void report() throws IOException {
+        try (ModelFile file = ModelFile.open(out)) {
+            var types = new TreeMap<GgmlType, Integer>();
+            file.header().tensors().forEach(tensor -> types.merge(tensor.type(), 1, Integer::sum));
+            Map<String, Object> result = new LinkedHashMap<>();
+            result.put("file", out.toString());
+            result.put("architecture", file.header().architecture());
+            result.put("bytes", file.sizeBytes());
+            result.put("tensor_types", types);
+            System.out.println(
+                    json
+                            ? JsonMapper.shared().writeValueAsString(result)
+                            : String.format(
+                                    Locale.ROOT,
+                                    "%s  %s, %,d bytes; tensors: %s",
+                                    out,
+                                    file.header().architecture(),
+                                    file.sizeBytes(),
+                                    types));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.SplitKernels;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.ShardKeys;
+import shoal.codec.gguf.VocabularyFile;
+import shoal.verticles.cli.common.ErrorLine;
+
+/** A whole model opened in this process; owns file, kernels and generator. */
+public final class LocalModel implements AutoCloseable {
+    static final String DEFAULT_CACHE = "f16";
+
+    private final ModelFile file;
+    private final Kernels kernels;
+    private final LocalGenerator generator;
+
+    private LocalModel(ModelFile file, Kernels kernels, LocalGenerator generator) {
+        this.file = file;
+        this.kernels = kernels;
+        this.generator = generator;
+    }
+
+    /** @param kernelName a provider, or null or auto for the fastest; threads 0 for one a core */
+    public static LocalModel open(Path model, @Nullable String kernelName, int threads) throws IOException {
+        return open(
+                model,
+                kernelName,
+                threads,
+                SplitKernels.AS_MANY_AS_FIT,
+                DEFAULT_CACHE,
+                ModelConfig.MAX_CONTEXT,
+                (_, _) -> {});
+    }
+
+    /**
+     * As above, if a look at the metadata and the tokenizer finds nothing against it.
+     *
+     * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
+     * @param cacheType how keys and values are kept: f32, f16 or q8_0
+     * @param maxContext most positions of a sequence; the model's own limit if that is less
+     * @param check throws if it finds something
+     */
+    static LocalModel open(
+            Path model,
+            @Nullable String kernelName,
+            int threads,
+            int deviceLayers,
+            String cacheType,
+            int maxContext,
+            BiConsumer<Gguf, Tokenizer> check)
+            throws IOException {
+        CacheType cache = CacheType.of(cacheType);
+        ModelFile file = ModelFile.open(model);
+        Kernels kernels = null;
+        try {
+            Architectures.requireGenerator(file.header()); // what is not supported at all says so first
+            requireWhole(file.header());
+            Tokenizer tokenizer = Tokenizers.of(file.header());
+            check.accept(file.header(), tokenizer);
+            var settings = new KernelSettings(
+                    kernelName == null || kernelName.equals("auto") ? null : kernelName,
+                    threads == 0 ? KernelSettings.defaults().threads() : threads,
+                    deviceLayers);
+            kernels = KernelChoice.open(settings).kernels();
+            LocalGenerator generator =
+                    LocalGenerator.open(file, tokenizer, new StageSettings(kernels, maxContext, cache));
+            if (!generator.placement().isEmpty()) {
+                System.err.println(generator.placement());
+            }
+            generator.passedOver().forEach(note -> System.err.println(ErrorLine.printable(note)));
+            return new LocalModel(file, kernels, generator);
+        } catch (RuntimeException failure) {
+            if (kernels != null) {
+                kernels.close();
+            }
+            file.close();
+            throw failure instanceof MalformedException ? inFile(model, failure) : failure;
+        }
+    }
+
+    /** @throws MalformedException if it is a part of a model */
+    static void requireWhole(Gguf header) {
+        boolean isVocabulary = VocabularyFile.isOne(header);
+        if (isVocabulary || header.intValue(ShardKeys.SHARD_COUNT, 1) > 1) {
+            throw new MalformedException("this is " + (isVocabulary ? "the vocabulary file" : "one shard")
+                    + " of a split model; put its shards together with 'shoal join', or take the whole model");
+        }
+    }
+
+    /** The same complaint, naming the file it is about, unless it begins with its path or its name. */
+    static MalformedException inFile(Path model, RuntimeException failure) {
+        String message = String.valueOf(failure.getMessage());
+        String name = model.toString();
+        boolean isNamed = message.startsWith(name) || message.startsWith(model.getFileName() + ": ");
+        return new MalformedException(isNamed ? message : name + ": " + message, failure);
+    }
+
+    /** The model's metadata. */
+    public Gguf header() {
+        return file.header();
+    }
+
+    public LocalGenerator generator() {
+        return generator;
+    }
+
+    static List<Integer> boxed(int[] values) {
+        var list = new ArrayList<Integer>(values.length);
+        for (int value : values) {
+            list.add(value);
+        }
+        return list;
+    }
+
+    @Override
+    public void close() {
+        generator.close();
+        kernels.close();
+        file.close();
+    }
+}

@@ -1,0 +1,131 @@
+package shoal.verticles.cli.model;
+
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.model.StageMemory;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.pipeline.SnapshotPlan;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.inferencestage.StageHost;
+
+/** How much memory a model may take, looked at before it is loaded. */
+public final class MemoryOptions {
+    private static final Pattern SIZE = Pattern.compile("([0-9]{1,15})([kKmMgGtT]?)");
+
+    /** What the program takes itself: classes, heap, and libraries of devices that it looks for. */
+    private static final long PROGRAM_BYTES = 200_000_000;
+
+    /** Tokens of a prompt that run together, of which each holds some rows of activations. */
+    private static final int BATCH = 512;
+
+    @Option(
+            names = "--max-memory",
+            paramLabel = "BYTES",
+            description = "Most that weights, KV cache and buffers may take, such as 6G; else what the machine has.")
+    private @Nullable String maxMemory;
+
+    /** In bytes. @throws ProfileException if it is no size */
+    long limitBytes() {
+        return maxMemory == null ? StageHost.machineMemoryBytes() : bytes("--max-memory", maxMemory);
+    }
+
+    /** A number, with K, M, G or T for powers of 1024. */
+    public static long bytes(String option, String text) {
+        Matcher matcher = SIZE.matcher(text);
+        if (matcher.matches()) {
+            int power = "kmgt".indexOf(matcher.group(2).toLowerCase(Locale.ROOT))
+                    + (matcher.group(2).isEmpty() ? 0 : 1);
+            long unit = 1L << 10 * power;
+            long number = Long.parseLong(matcher.group(1));
+            if (number > 0 && number <= Long.MAX_VALUE / unit) {
+                return number * unit;
+            }
+        }
+        throw new ProfileException(
+                option + " is '" + text + "', allowed is a number of bytes such as 6000000000 or 6G.");
+    }
+
+    /** Of a whole model that is to hold so many positions, or as many as it can. @throws ProfileException if there is not enough */
+    void requireWholeModel(Gguf header, long positions, String cacheType) {
+        require("the model needs", Need.of(header, positions, cacheType));
+    }
+
+    /** Of a draft model beside the model that it drafts for. @throws ProfileException if there is not enough */
+    void requireDraftFor(Gguf model, Gguf draft, long positions, String cacheType) {
+        require(
+                "the model and its draft need",
+                Need.of(model, positions, cacheType).and(Need.of(draft, positions, LocalModel.DEFAULT_CACHE)));
+    }
+
+    /** How many positions there is memory for, in a cache of that type beside the model and its snapshots. */
+    int mostPositions(Gguf header, String cacheType, int snapshots) {
+        long perToken = Math.max(1, memory(header, cacheType).cacheBytesPerToken());
+        long left = spareBytes(header, 0, cacheType)
+                - (snapshots - SnapshotPlan.RESERVED)
+                        * memory(header, cacheType).snapshotBytes();
+        return (int) Math.min(Integer.MAX_VALUE, left / perToken);
+    }
+
+    /** How many snapshots a context may keep. The optional ones get half of the memory that so many positions leave. */
+    int mostSnapshots(Gguf header, long positions, String cacheType) {
+        long optional = spareBytes(header, positions, cacheType)
+                / 2
+                / Math.max(1, memory(header, cacheType).snapshotBytes());
+        return (int) Math.min(SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED, SnapshotPlan.RESERVED + optional);
+    }
+
+    private long spareBytes(Gguf header, long positions, String cacheType) {
+        Need need = Need.of(header, positions, cacheType);
+        return limitBytes() - need.weights - need.cache - need.buffers - PROGRAM_BYTES;
+    }
+
+    private static StageMemory memory(Gguf header, String cacheType) {
+        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheType.of(cacheType));
+    }
+
+    /** In bytes but for the positions. */
+    private record Need(long weights, long cache, long positions, long buffers) {
+        static Need of(Gguf header, long most, String cacheType) {
+            var config = Architectures.config(header);
+            StageMemory memory = memory(header, cacheType);
+            long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();
+            long positions = Math.min(most, config.contextLength());
+            return new Need(
+                    memory.weightsBytes(),
+                    memory.cacheBytesPerToken() * positions + SnapshotPlan.LEAST_STATES * memory.snapshotBytes(),
+                    positions,
+                    Float.BYTES * (BATCH * rows + config.vocabulary()));
+        }
+
+        Need and(Need other) {
+            return new Need(weights + other.weights, cache + other.cache, positions, buffers + other.buffers);
+        }
+    }
+
+    /** @throws ProfileException with all numbers if that much is not there */
+    private void require(String who, Need need) {
+        long buffers = PROGRAM_BYTES + need.buffers;
+        long needed = need.weights + need.cache + buffers;
+        long limit = limitBytes();
+        if (needed > limit) {
+            throw new ProfileException(String.format(
+                    Locale.ROOT,
+                    "%s %,d bytes: %,d of weights, %,d of KV cache for %,d positions, and about %,d of buffers;"
+                            + " %s %,d. Ask for fewer tokens, take a smaller model or type, or %s.",
+                    who,
+                    needed,
+                    need.weights,
+                    need.cache,
+                    need.positions,
+                    buffers,
+                    maxMemory == null ? "the machine has" : "--max-memory allows",
+                    limit,
+                    maxMemory == null ? "share it with other machines" : "allow more"));
+        }
+    }
+}

@@ -1,0 +1,87 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.store.ModelSplitter;
+
+/** One model file to shards. */
+@Command(
+        name = "split",
+        description = "Cut a model by layers into shards and a vocabulary file.",
+        mixinStandardHelpOptions = true)
+public final class SplitCommand implements Callable<Integer> {
+    @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
+    @SuppressWarnings("NullAway.Init")
+    private String modelName;
+
+    @Option(
+            names = "--shards",
+            defaultValue = "4",
+            paramLabel = "S",
+            description = "How many shards (default: ${DEFAULT-VALUE}).")
+    private int shards;
+
+    @Option(
+            names = "--out",
+            required = true,
+            paramLabel = "DIR",
+            description = "Where they are written, such as a rendezvous's seed directory.")
+    @SuppressWarnings("NullAway.Init")
+    private Path directory;
+
+    @Option(
+            names = "--prefix",
+            defaultValue = "",
+            paramLabel = "TEXT",
+            description = "Put before each file's name, for several models in one directory.")
+    @SuppressWarnings("NullAway.Init")
+    private String prefix;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private ProjectorOptions projectorOptions;
+
+    @Override
+    public Integer call() throws IOException {
+        Path model = Models.resolve(modelName);
+        Path projector = projectorOptions.find(modelName, model);
+        ModelManifest manifest = new ModelSplitter().split(model, shards, directory, prefix);
+        for (ModelManifest.Shard shard : manifest.shards()) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%s  layers %s  %,d bytes  %s%n",
+                    directory.resolve(shard.name()),
+                    shard.layers(),
+                    shard.size(),
+                    shard.infoHash());
+        }
+        System.out.println(directory.resolve(prefix + "vocabulary.gguf"));
+        if (projector != null) {
+            System.out.println(copy(projector, ProjectorNames.forModel(manifest.modelName())));
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    /** The folder is to be complete by itself. A rendezvous that watches it passes the hidden name over. */
+    private Path copy(Path projector, String name) throws IOException {
+        Path partial = directory.resolve("." + name);
+        try {
+            Files.copy(projector, partial, StandardCopyOption.REPLACE_EXISTING);
+            return Files.move(partial, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(partial);
+        }
+    }
+}

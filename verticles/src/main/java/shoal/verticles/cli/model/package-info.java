@@ -1,0 +1,5 @@
+/** The commands that run, inspect or make a model, and their options. */
+@NullMarked
+package shoal.verticles.cli.model;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,92 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import shoal.codec.wire.Role;
+import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.cli.files.DownloadRehearsal;
+import shoal.verticles.launcher.LocalSwarm;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.store.ModelSplitter;
+
+/**
+ * Is a rendezvous, a node and a coordinator at once, until the bundled model has answered through them, so that a JVM that takes notes
+ * ({@code -XX:AOTCacheOutput}) sees what a role needs. The build runs it; {@code Relaunch} hands the notes to whatever computes or joins
+ * a swarm.
+ */
+@Command(name = "rehearse-roles", hidden = true, description = "Run one of each role in this process, and end.")
+public final class RehearseRolesCommand implements Callable<Integer> {
+    private static final String MODEL = "stories-q8_0.gguf";
+    private static final Duration BOUND = Duration.ofSeconds(60);
+    private static final Duration POLL = Duration.ofMillis(200);
+    private static final int ANSWERS = 4;
+
+    @CommandLine.Option(names = "--short-lived", description = "Start the JVM as the demo starts its roles.")
+    private boolean shortLived; // Relaunch acts on it.
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        Path directory = Files.createTempDirectory("shoal-rehearse-");
+        try (var swarm = new LocalSwarm(directory, "shoal " + Version.number())) {
+            Path seeds = Files.createDirectories(directory.resolve("seeds"));
+            split(directory.resolve(MODEL), seeds);
+            start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
+            start(swarm, Role.NODE, "compute.device=cpu");
+            ask(start(swarm, Role.COORDINATOR, "api.port=0"));
+            DownloadRehearsal.run(directory);
+            return CommandLine.ExitCode.OK;
+        } finally {
+            CommandPeer.delete(directory);
+        }
+    }
+
+    private static void split(Path model, Path seeds) throws IOException {
+        try (InputStream in = RehearseRolesCommand.class.getResourceAsStream("/models/" + MODEL)) {
+            if (in == null) {
+                throw new IOException(MODEL + " is not in the jar. Build it again.");
+            }
+            Files.copy(in, model);
+            new ModelSplitter().split(model, 2, seeds, "");
+        }
+    }
+
+    private static RoleProcess start(LocalSwarm swarm, Role role, String assignment)
+            throws IOException, InterruptedException {
+        return swarm.start(
+                role,
+                role.text(),
+                reader -> reader.set(assignment).set("cluster.name=rehearsal").set("quic.port=0"));
+    }
+
+    /** Some answers, as soon as there is somebody to give them. */
+    private static void ask(RoleProcess coordinator) throws IOException, InterruptedException {
+        HttpRequest question = HttpRequest.newBuilder(URI.create(coordinator.api() + "/completions"))
+                .timeout(BOUND)
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString("{\"prompt\":\"Once upon a time\",\"max_tokens\":64}"))
+                .build();
+        long end = System.nanoTime() + BOUND.toNanos();
+        try (HttpClient http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            int answers = 0;
+            while (answers < ANSWERS && System.nanoTime() < end) {
+                if (http.send(question, HttpResponse.BodyHandlers.discarding()).statusCode() == 200) {
+                    answers++;
+                } else {
+                    Thread.sleep(POLL);
+                }
+            }
+        }
+    }
+}

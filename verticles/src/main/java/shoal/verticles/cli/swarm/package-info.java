@@ -1,0 +1,5 @@
+/** The commands that start, join, plan or check a swarm. */
+@NullMarked
+package shoal.verticles.cli.swarm;
+
+import org.jspecify.annotations.NullMarked;
