@@ -122,7 +122,45 @@
       </dependency>
       <dependency>
         <groupId>shoal</groupId>
-        <artifactId>shoal-verticles</artifactId>
+        <artifactId>shoal-peers</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-peers</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-files</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-files</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-serving</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-serving</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-api</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-app</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -311,6 +349,10 @@
         <plugin>
           <artifactId>maven-jar-plugin</artifactId>
           <version>${maven-jar-plugin.version}</version>
+          <configuration>
+            <!-- Skips test jars only; the modules of verticles turn them on. -->
+            <skip>true</skip>
+          </configuration>
         </plugin>
         <plugin>
           <artifactId>maven-shade-plugin</artifactId>

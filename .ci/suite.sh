@@ -16,8 +16,9 @@ lane() {
   (
     began=$SECONDS verdict=passed
     nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
+    if grep -aq '^\[INFO\] BUILD FAILURE' "$logs/$name.log"; then verdict=FAILED; fi # --fail-never exits with 0.
     report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
-    [ $verdict = passed ] || report=$(tail -n 300 "$logs/$name.log")
+    [ $verdict = passed ] || report=$(grep -aE '^\[ERROR\]' "$logs/$name.log" | head -n 100; tail -n 200 "$logs/$name.log")
     until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done # Lanes that end together would mix their lines.
     printf '%s%s %s in %d s (target/suite/%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$name"
     rmdir "$logs/printing"
@@ -52,7 +53,7 @@ summarise() { # writes the seconds of each test class, slowest first, and names 
 run_suite() { # MAVEN_OPTION…
   need_maven
   cd "$home" || exit
-  rm -rf "$logs" ./*/target/{surefire,failsafe}-reports
+  rm -rf "$logs" {.,verticles}/*/target/{surefire,failsafe}-reports
   mkdir -p "$logs"
   trap stop_lanes EXIT
   export no_proxy=localhost,127.0.0.1,::1,${no_proxy:-${NO_PROXY:-}} # A proxy cannot reach the servers of the tests.
@@ -68,14 +69,16 @@ run_suite() { # MAVEN_OPTION…
   await_lanes || exit
 
   # Tests with heartbeats and timeouts get the processors first, and those that only compute fill the gaps.
-  # jar:jar finds each jar up to date; it lets the modules resolve each other without a second build.
+  # The jar goals find each jar up to date; they let the modules resolve each other without a second build.
+  # With --fail-never a module whose tests fail does not keep those above it from running theirs.
+  local each=(--fail-never -pl '!.,!verticles' jar:jar jar:test-jar@test-fixtures)
   echo "Then, side by side: compute, bench, network and end-to-end tests."
   local elsewhere=,$house_tests,$compute_tests,$bench_tests
-  lane compute 19 "$@" -pl '!.' -Dtest="$compute_tests" jar:jar surefire:test
-  lane bench 19 "$@" -pl '!.' -Dtest="$bench_tests" jar:jar surefire:test
-  lane network 0 "$@" -pl '!.' -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 jar:jar surefire:test
+  lane compute 19 "$@" "${each[@]}" -Dtest="$compute_tests" surefire:test
+  lane bench 19 "$@" "${each[@]}" -Dtest="$bench_tests" surefire:test
+  lane network 0 "$@" "${each[@]}" -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 surefire:test
   (take_notes) # in a subshell, where it waits for its own jobs only
-  lane end-to-end 5 "$@" -pl '!.' jar:jar failsafe:integration-test failsafe:verify
+  lane end-to-end 5 "$@" "${each[@]}" failsafe:integration-test failsafe:verify
   await_lanes || { summarise FAILED; exit 1; }
   summarise passed
 }

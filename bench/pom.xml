@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>shoal</groupId>
-      <artifactId>shoal-verticles</artifactId>
+      <artifactId>shoal-app</artifactId>
     </dependency>
     <dependency>
       <groupId>org.openjdk.jmh</groupId>

@@ -21,6 +21,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -33,7 +34,16 @@ import shoal.codec.dht.TrespasserManager;
  * packages, begins with a line here. docs/ARCHITECTURE.md says why the walls stand where they do.
  */
 class HouseTest {
-    private static final List<String> MODULES = List.of("codec", "native-bridge", "verticles", "bench");
+    /** Each module may use those before it. */
+    private static final List<String> MODULES = List.of(
+            "codec",
+            "native-bridge",
+            "verticles/peers",
+            "verticles/files",
+            "verticles/serving",
+            "verticles/api",
+            "verticles/app",
+            "bench");
 
     /** Package (without {@code shoal.}) → packages it may use beside its own. */
     private static final Map<String, Set<String>> ARROWS = new TreeMap<>();
@@ -168,12 +178,14 @@ class HouseTest {
             may(
                     verticle,
                     "verticles.config",
-                    "verticles.store",
                     "verticles.bus",
                     "verticles.driver",
                     "verticles.peer",
                     "codec.base",
                     "codec.wire");
+            if (!verticle.equals("verticles.dht")) {
+                may(verticle, "verticles.store");
+            }
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
         may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
@@ -486,6 +498,29 @@ class HouseTest {
                 .map(HouseTest::room)
                 .collect(Collectors.toCollection(TreeSet::new));
         assertEquals(found, ARROWS.keySet(), "packages that there are, and those with a line in this test");
+    }
+
+    /** An arrow that points up could not be compiled, and a package in two modules would hide one. */
+    @Test
+    void everyPackageLiesInOneModuleAndMayUseNoneAboveIt() {
+        var floors = new TreeMap<String, Integer>();
+        var wrong = new TreeSet<String>();
+        for (JavaClass each : house) {
+            Path file = Path.of(each.getSource().orElseThrow().getUri());
+            int floor = IntStream.range(0, MODULES.size())
+                    .filter(i ->
+                            file.startsWith(repository().resolve(MODULES.get(i)).normalize()))
+                    .findFirst()
+                    .orElseThrow();
+            String room = room(each.getPackageName());
+            if (floors.computeIfAbsent(room, _ -> floor) != floor) {
+                wrong.add(room + " lies in two modules");
+            }
+        }
+        ARROWS.forEach((from, targets) -> targets.stream()
+                .filter(to -> floors.getOrDefault(to, 0) > floors.getOrDefault(from, MODULES.size()))
+                .forEach(to -> wrong.add(from + " may use " + to + ", which lies in a module above it")));
+        assertEquals(Set.of(), wrong);
     }
 
     @Test

@@ -100,7 +100,7 @@ class PagesTest {
     void optionsAndCommandsOfThePagesExist() throws IOException {
         var sources = new StringBuilder(page("shoal"));
         for (String folder :
-                List.of("verticles/src/main/java/shoal/verticles/cli", "bench/src/main/java/shoal/bench")) {
+                List.of("verticles/app/src/main/java/shoal/verticles/cli", "bench/src/main/java/shoal/bench")) {
             try (Stream<Path> files = Files.walk(ROOT.resolve(folder))) {
                 for (Path file : files.filter(Files::isRegularFile).toList()) {
                     sources.append(Files.readString(file));
