@@ -19,8 +19,7 @@ import shoal.verticles.config.TextFile;
 /** Where the messages of a chat come from. */
 interface ChatInput extends AutoCloseable {
     /** @return the next line without its end, or null at the end of all */
-    @Nullable
-    String line(String sign) throws IOException;
+    @Nullable String line(String sign) throws IOException;
 
     @Override
     void close();

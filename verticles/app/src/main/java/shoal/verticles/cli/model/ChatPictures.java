@@ -31,8 +31,7 @@ import shoal.verticles.picture.PictureFile;
 /** The pictures of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatPictures {
     interface Finder {
-        @Nullable
-        Path projector() throws IOException;
+        @Nullable Path projector() throws IOException;
     }
 
     private final Finder finder;
@@ -57,8 +56,7 @@ final class ChatPictures {
     }
 
     /** Looks for the projector, once. */
-    @Nullable
-    Path projector() throws IOException {
+    @Nullable Path projector() throws IOException {
         if (!looked) {
             looked = true;
             projectorFile = finder.projector();
@@ -138,8 +136,7 @@ final class ChatPictures {
     }
 
     /** Null for a prompt without pictures. */
-    @Nullable
-    PictureFeed feed(PicturePrompt prompt) {
+    @Nullable PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
                 : new PictureFeed(prompt, picture -> Objects.requireNonNull(vectors.get(picture)));

@@ -32,8 +32,7 @@ public final class ProjectorOptions {
      *
      * @throws MalformedException if the named one does not fit
      */
-    @Nullable
-    public Path find(String modelName, Path model) throws IOException {
+    @Nullable public Path find(String modelName, Path model) throws IOException {
         PictureInput input;
         try (ModelFile file = ModelFile.open(model)) {
             file.header().requireModel();
