@@ -69,6 +69,7 @@ class HouseTest {
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
         may("codec.dht", "codec.base", "codec.wire");
+        may("codec.relay", "codec.base");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
         may("codec.pipeline", "codec.base", "codec.wire");
@@ -172,6 +173,8 @@ class HouseTest {
             may(user, "verticles.peer");
         }
         may("verticles.quic", "bridge.library", "verticles.identity", "codec.base", "codec.wire");
+        may("verticles.quic", "verticles.driver", "codec.relay");
+        may("verticles.launcher", "codec.relay");
 
         // The verticles: shared rooms, logic, and never one another.
         for (String verticle : VERTICLES) {

@@ -1186,6 +1186,90 @@ public sealed interface Frame {
         }
     }
 
+    /**
+     * Asks a relay to pass packets on for the sender, as long as this stream stays open.
+     *
+     * @param salt {@link Hash256#ZERO} to be found by the node id. A process that takes no connections sends random bytes, so that it
+     *     does not take the place of another one with the same key.
+     */
+    record RelayRegister(Hash256 salt) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.RELAY_REGISTER;
+        }
+    }
+
+    /**
+     * The relay agrees.
+     *
+     * @param ticket names the registration in datagrams
+     * @param key authenticates the datagrams that bind the ticket to an address
+     */
+    record RelayRegistered(long ticket, Hash256 key) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.RELAY_REGISTERED;
+        }
+    }
+
+    /** Asks a relay to send the nonce from a second UDP port to the address that this connection comes from. */
+    record RelayCheck(long nonce) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.RELAY_CHECK;
+        }
+    }
+
+    /** The relay has sent the nonce from this port, and waits there for the same datagram. */
+    record RelayChecking(int port) implements Frame {
+        public RelayChecking {
+            requireRange("port", port, 1, 65_535);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.RELAY_CHECKING;
+        }
+    }
+
+    /** The address from which the nonce came to the relay's second port. */
+    record RelayChecked(Endpoint observed) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.RELAY_CHECKED;
+        }
+    }
+
+    /**
+     * Tells the peer of a link where direct paths may lead. It is sent again when the addresses change.
+     *
+     * @param key authenticates the sender's probes and answers
+     * @param salt as in the sender's {@link RelayRegister}
+     * @param own the addresses of the sender's network interfaces
+     * @param outer the addresses that routers give the sender
+     */
+    record PathOffer(Hash256 key, Hash256 salt, List<Endpoint> own, List<Endpoint> outer) implements Frame {
+        public PathOffer {
+            requireRange("own addresses", own.size(), 0, Contact.MAX_ENDPOINTS);
+            requireRange("outer addresses", outer.size(), 0, Contact.MAX_ENDPOINTS);
+            own = List.copyOf(own);
+            outer = List.copyOf(outer);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.PATH_OFFER;
+        }
+    }
+
+    /** Both sides of a link begin to probe the other's outer addresses at this time of the receiver's clock. */
+    record PunchAt(long nanos) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.PUNCH_AT;
+        }
+    }
+
     /** Asks the peer to open a TCP connection to an address of the sender. */
     record DialBack(Endpoint address) implements Frame {
         @Override

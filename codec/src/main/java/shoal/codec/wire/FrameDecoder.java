@@ -366,6 +366,18 @@ public final class FrameDecoder {
                 new Frame.Rested(Availability.ofNumber(c.readUnsignedByte("availability")), readFlag(c, "relieved"));
             case ASK_WAITING -> new Frame.AskWaiting();
             case WAITING -> new Frame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case RELAY_REGISTER -> new Frame.RelayRegister(c.readHash("salt"));
+            case RELAY_REGISTERED -> new Frame.RelayRegistered(c.readLong("ticket"), c.readHash("key"));
+            case RELAY_CHECK -> new Frame.RelayCheck(c.readLong("nonce"));
+            case RELAY_CHECKING -> new Frame.RelayChecking(c.readUnsignedShort("port"));
+            case RELAY_CHECKED -> new Frame.RelayChecked(readEndpoint(c));
+            case PATH_OFFER ->
+                new Frame.PathOffer(
+                        c.readHash("key"),
+                        c.readHash("salt"),
+                        readEndpoints(c, Contact.MAX_ENDPOINTS),
+                        readEndpoints(c, Contact.MAX_ENDPOINTS));
+            case PUNCH_AT -> new Frame.PunchAt(c.readLong("time"));
             case DIAL_BACK -> new Frame.DialBack(readEndpoint(c));
             case DIALED_BACK -> new Frame.DialedBack(c.readText("failure", Frame.MAX_TEXT_BYTES), readEndpoint(c));
             case FOLLOW_JOURNAL -> new Frame.FollowJournal(c.readHash("model"));

@@ -252,6 +252,16 @@ public final class FrameEncoder {
             case Frame.Rested f -> w.putByte(f.availability().number()).putByte(f.relieved() ? 1 : 0);
             case Frame.AskWaiting _ -> {}
             case Frame.Waiting f -> w.putText(f.reason());
+            case Frame.RelayRegister f -> w.putHash(f.salt());
+            case Frame.RelayRegistered f -> w.putLong(f.ticket()).putHash(f.key());
+            case Frame.RelayCheck f -> w.putLong(f.nonce());
+            case Frame.RelayChecking f -> w.putShort(f.port());
+            case Frame.RelayChecked f -> putEndpoint(w, f.observed());
+            case Frame.PathOffer f -> {
+                putEndpoints(w.putHash(f.key()).putHash(f.salt()), f.own());
+                putEndpoints(w, f.outer());
+            }
+            case Frame.PunchAt f -> w.putLong(f.nanos());
             case Frame.DialBack f -> putEndpoint(w, f.address());
             case Frame.DialedBack f -> putEndpoint(w.putText(f.failure()), f.bus());
             case Frame.FollowJournal f -> w.putHash(f.model());

@@ -85,6 +85,14 @@ public enum FrameType {
     DIAL_BACK(0x80, StreamKind.REACH, 512),
     DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024),
 
+    RELAY_REGISTER(0xb0, StreamKind.RELAY, 32),
+    RELAY_REGISTERED(0xb1, StreamKind.RELAY, 40),
+    RELAY_CHECK(0xb2, StreamKind.RELAY, 8),
+    RELAY_CHECKING(0xb3, StreamKind.RELAY, 2),
+    RELAY_CHECKED(0xb4, StreamKind.RELAY, 512),
+    PATH_OFFER(0xb8, StreamKind.CONTROL, 8 * 1024),
+    PUNCH_AT(0xb9, StreamKind.CONTROL, 8),
+
     ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
     PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);
 

@@ -171,6 +171,13 @@ class FrameTest {
                 new Frame.Rested(Availability.RESTING, false),
                 new Frame.AskWaiting(),
                 new Frame.Waiting("no node is left"),
+                new Frame.RelayRegister(HASH),
+                new Frame.RelayRegistered(-7, HASH),
+                new Frame.RelayCheck(9),
+                new Frame.RelayChecking(40_000),
+                new Frame.RelayChecked(new Endpoint("203.0.113.11", 7000)),
+                new Frame.PathOffer(HASH, Hash256.ZERO, List.of(new Endpoint("10.0.0.5", 7000)), List.of()),
+                new Frame.PunchAt(1_000_000_000),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
                 new Frame.EncodePicture(

@@ -207,6 +207,7 @@ public final class RoleProcess {
         this.bus = bus;
         QuicEndpoint quic = await(QuicEndpoint.open(vertx, identity, settings(secret, own.quic())));
         endpoint = quic;
+        await(RelayStart.start(quic, profile, role));
         deploy(vertx, new BusReach(quic, profile.cluster(), role, joined.busAddress(), LOG::warn));
         quic.tellBusMembers(joined::members);
         if (!own.bind().isLoopbackAddress()) {

@@ -34,6 +34,7 @@ public record Profile(
         Compute compute,
         Coordinator coordinator,
         Api api,
+        Relay relay,
         Log log) {
 
     public record Quic(String host, int port, List<String> advertise) {
@@ -51,19 +52,9 @@ public record Profile(
 
         /** Addresses to tell others; port 0 stands for the bound one. */
         public List<Endpoint> advertised() {
-            return advertise.stream().map(Quic::address).toList();
-        }
-
-        private static Endpoint address(String text) {
-            try {
-                return Endpoint.parse(text);
-            } catch (MalformedException noPort) {
-                try {
-                    return new Endpoint(text.startsWith("[") ? text.substring(1, text.length() - 1) : text, 0);
-                } catch (IllegalArgumentException noHost) {
-                    throw new ProfileException("quic.advertise: " + noPort.getMessage());
-                }
-            }
+            return advertise.stream()
+                    .map(text -> hostAndPort("quic.advertise", text))
+                    .toList();
         }
     }
 
@@ -221,7 +212,49 @@ public record Profile(
         }
     }
 
+    public record Relay(
+            List<String> use,
+            @Nullable Boolean serve,
+            boolean open,
+            int machines,
+            long bytesPerSecond,
+            long bytesPerSecondPerMachine,
+            long bytesPerDay,
+            long bytesPerDayPerMachine) {
+        /** A rendezvous listens here unless it is told otherwise. */
+        public static final int DEFAULT_PORT = 51_820;
+
+        /** @throws ProfileException for an entry that is no address */
+        public List<Endpoint> relays() {
+            return use.stream().map(Relay::address).toList();
+        }
+
+        /** Reads {@code HOST[:PORT]}. @throws ProfileException if it is no address */
+        public static Endpoint address(String text) {
+            Endpoint named = hostAndPort("relay.use (--relay)", text);
+            return named.port() == 0 ? new Endpoint(named.host(), DEFAULT_PORT) : named;
+        }
+    }
+
     public record Log(String level) {}
+
+    /** The port is 0 where the text names none. */
+    private static Endpoint hostAndPort(String key, String text) {
+        try {
+            return Endpoint.parse(text);
+        } catch (MalformedException noPort) {
+            boolean bracketed = text.startsWith("[") && text.endsWith("]");
+            boolean wrongPort = text.indexOf(':') >= 0 && text.indexOf(':') == text.lastIndexOf(':');
+            try {
+                if (!wrongPort) {
+                    return new Endpoint(bracketed ? text.substring(1, text.length() - 1) : text, 0);
+                }
+            } catch (IllegalArgumentException noHost) {
+                noPort.addSuppressed(noHost);
+            }
+            throw new ProfileException(key + ": " + noPort.getMessage());
+        }
+    }
 
     private static Set<NodeId> nodeIds(String key, List<String> texts) {
         var ids = new LinkedHashSet<NodeId>();

@@ -41,8 +41,20 @@ public interface PeerConnection {
                 && cluster().equals(cluster);
     }
 
-    /** The address that packets come from. */
+    /**
+     * The address that packets come from. A peer behind a relay or a tunnel has an alias in 240.0.0.0/8 here, so a loopback address
+     * always means a process on this machine.
+     */
     Endpoint remote();
+
+    /** How packets get to the peer at present. It may change while the connection lasts. */
+    Way way();
+
+    /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
+    @Nullable String machineHost();
+
+    /** {@link Traffic#NONE} for a connection that can only ever be direct. */
+    Traffic traffic();
 
     /** Whether it takes connections, and so can be told to others. */
     boolean isReachable();

@@ -15,6 +15,8 @@ import shoal.verticles.identity.Identity;
  * Methods may be called from any thread, and futures complete on the caller's context.
  */
 public interface Peers {
+    int MAX_RELAYS = 8;
+
     Vertx vertx();
 
     Identity identity();
@@ -31,7 +33,25 @@ public interface Peers {
         return new Contact(nodeId(), advertised());
     }
 
-    /** Returns the open connection to the peer, or makes one by the addresses that it was last known at. */
+    /** Replaces the addresses that later hellos tell. Port 0 stands for the bound one, and an empty list for the bound address. */
+    void advertise(List<Endpoint> addresses);
+
+    /**
+     * Replaces the relays that this process registers at, up to {@link #MAX_RELAYS}. One that fails is tried again with a back-off,
+     * and at once when it is named again. This process's own address among them does no harm.
+     */
+    void useRelays(List<Endpoint> relays);
+
+    /**
+     * Gives the present registration at one of the relays in use, or waits for the attempt that {@link #useRelays} began. Fails with
+     * a {@link PeerRefusedException} that says why there is none.
+     */
+    Future<Registered> awaitRelay(Endpoint relay);
+
+    /**
+     * Returns the open connection to the peer, or makes one. All addresses that it was last known at and all relays are tried side by
+     * side, once for all callers.
+     */
     Future<PeerConnection> connect(NodeId id);
 
     /** As {@link #connect(NodeId)}, with addresses to try. */
@@ -45,6 +65,9 @@ public interface Peers {
      * a missing secret or membership; it then has {@link Right#GUEST}. Only the caller knows the connection, and closes it.
      */
     Future<PeerConnection> connectAsGuest(Endpoint target);
+
+    /** The same to the peer whose node id begins with 10 to 32 given bytes, on all hints and relays side by side. */
+    Future<PeerConnection> connectAsGuest(byte[] idPrefix, List<Endpoint> hints);
 
     /** Remembers a peer's addresses for {@link #connect(NodeId)}. */
     void introduce(Contact contact);

@@ -7,6 +7,7 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.net.QuicConnection;
 import io.vertx.core.net.QuicStream;
 import io.vertx.core.net.SocketAddress;
+import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -116,6 +117,11 @@ final class Greeting {
             Promise<QuicPeer> connected) {
         switch (frame) {
             case Frame.Ping() -> {} // it is there, and the transport has noticed
+            case Frame.PathOffer _, Frame.PunchAt _ -> {
+                if (connected.future().succeeded()) {
+                    connected.future().result().heard(frame);
+                }
+            }
             case Frame.Welcome welcome -> {
                 if (connected.future().isComplete()) { // it came before, or was given up: a peer is taken up once
                     throw new MalformedException("a welcome that nobody waits for");
@@ -123,7 +129,7 @@ final class Greeting {
                 var said = new QuicPeer.Said(
                         welcome.role(),
                         welcome.cluster(),
-                        reachable(welcome.endpoints(), target.host()),
+                        reachable(welcome.endpoints(), id, connection, target.host()),
                         welcome.secretProof(),
                         welcome.introduction());
                 Gate.Pass pass;
@@ -174,6 +180,8 @@ final class Greeting {
                     if (frame instanceof Frame.Hello hello && holder[0] == null) {
                         vertx.cancelTimer(timer);
                         holder[0] = answerHello(connection, id, stream, hello);
+                    } else if (holder[0] != null) {
+                        holder[0].heard(frame);
                     }
                 });
             } catch (MalformedException malformed) {
@@ -211,7 +219,7 @@ final class Greeting {
         var said = new QuicPeer.Said(
                 hello.role(),
                 hello.cluster(),
-                reachable(hello.endpoints(), remote.host()),
+                reachable(hello.endpoints(), id, connection, remote.host()),
                 hello.secretProof(),
                 hello.introduction());
         Gate.Pass pass;
@@ -231,7 +239,7 @@ final class Greeting {
                 settings.role(),
                 settings.cluster(),
                 endpoint.advertised(),
-                remote,
+                observed(remote),
                 member ? endpoint.busMembers() : List.of(),
                 proof,
                 introduction(connection, false)))));
@@ -270,14 +278,28 @@ final class Greeting {
         return null;
     }
 
-    /** Addresses that mean "any" are replaced by the one that packets come from. */
-    private static List<Endpoint> reachable(List<Endpoint> endpoints, String observedHost) {
+    /** What stands behind an alias, as far as that is known and is not loopback. */
+    private Endpoint observed(Endpoint remote) {
+        InetSocketAddress seen = Ip.literal(remote);
+        if (seen == null || !Ip.isAlias(seen)) {
+            return remote;
+        }
+        InetSocketAddress origin = endpoint.routing().underlay().origin(seen);
+        return origin.getAddress().isLoopbackAddress() ? remote : Ip.endpoint(origin);
+    }
+
+    /** Addresses that mean "any" are replaced by the host that packets come from, or by the peer's id where a relay hides that. */
+    private List<Endpoint> reachable(List<Endpoint> endpoints, NodeId id, QuicConnection connection, String plainHost) {
+        Endpoint remote = remote(connection);
+        Endpoint origin = observed(remote);
+        InetSocketAddress seen = Ip.literal(origin);
+        boolean hidden = seen != null && Ip.isAlias(seen);
+        String host = origin.equals(remote) ? plainHost : origin.host();
         return endpoints.stream()
-                .map(endpoint ->
-                        endpoint.host().equals("0.0.0.0") || endpoint.host().equals("::")
-                                ? new Endpoint(observedHost, endpoint.port())
-                                : endpoint)
-                .filter(endpoint -> endpoint.port() != 0)
+                .filter(told -> told.port() != 0)
+                .map(told -> !told.host().equals("0.0.0.0") && !told.host().equals("::")
+                        ? told
+                        : hidden ? Endpoint.of(id) : new Endpoint(host, told.port()))
                 .distinct()
                 .toList();
     }

@@ -34,18 +34,21 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.relay.Mark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
@@ -60,6 +63,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.Registered;
 
 /**
  * This process's QUIC: takes connections, makes them, keeps one to each peer, and hands each stream to who registered for its
@@ -102,8 +106,9 @@ public final class QuicEndpoint implements Peers {
     private final LinkedHashMap<NodeId, Contact> addressBook = new LinkedHashMap<>();
     private final Gate gate;
     private final Greeting greeting;
+    private final Routing routing;
     private @Nullable QuicServer server;
-    private UdpTuning.@Nullable Client client;
+    private volatile List<Endpoint> told;
     private Endpoint bound;
     private volatile InstantSource wallClock = InstantSource.system();
     private int taken;
@@ -160,6 +165,8 @@ public final class QuicEndpoint implements Peers {
         this.loop = this.vertx.createEventLoopContext();
         this.gate = new Gate(identity.nodeId(), settings);
         this.greeting = new Greeting(this, settings, gate);
+        this.routing = new Routing(this, loop, settings, greeting);
+        this.told = settings.advertised();
         this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
     }
 
@@ -189,6 +196,11 @@ public final class QuicEndpoint implements Peers {
     /** Whoever does not acknowledge is gone: the transport gives the connection up when its time is over. */
     private void ping() {
         noticeSleep();
+        pingNow();
+    }
+
+    /** A plain connection follows a new address of this side only after a packet has come from there. */
+    void pingNow() {
         long now = System.nanoTime();
         for (QuicPeer peer : List.copyOf(connections)) {
             if (peer.isUsed(now, patience.unused().toNanos())) {
@@ -225,18 +237,18 @@ public final class QuicEndpoint implements Peers {
         int payloadBytes = payloadBytes();
         tune(clientConfig.getTransportConfig(), payloadBytes);
         clientConfig.setConnectTimeout(Duration.ofSeconds(5));
-        client = new UdpTuning.Client(
-                vertx,
-                clientConfig,
-                new ClientSSLOptions()
-                        .setHostnameVerificationAlgorithm("")
-                        .setKeyCertOptions(keys)
-                        .setTrustOptions(trust)
-                        .setApplicationLayerProtocols(protocols),
-                payloadBytes);
+        var ssl = new ClientSSLOptions()
+                .setHostnameVerificationAlgorithm("")
+                .setKeyCertOptions(keys)
+                .setTrustOptions(trust)
+                .setApplicationLayerProtocols(protocols);
+        var client = new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes, routing.underlay());
+        routing.dialler().use(client, new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes));
         Endpoint bind = settings.bind();
         if (bind == null) {
-            return Future.succeededFuture();
+            return client.bind(SocketAddress.inetSocketAddress(0, "0.0.0.0"))
+                    .onSuccess(_ -> routing.opened())
+                    .mapEmpty();
         }
         var serverConfig = new QuicServerConfig();
         tune(serverConfig.getTransportConfig(), payloadBytes);
@@ -249,7 +261,8 @@ public final class QuicEndpoint implements Peers {
                         .setTrustOptions(trust)
                         .setClientAuth(ClientAuth.REQUIRED)
                         .setApplicationLayerProtocols(protocols),
-                payloadBytes);
+                client,
+                routing.underlay());
         server = created;
         created.connectHandler(this::accept);
         created.exceptionHandler(failure -> LOG.debug("a handshake failed: {}", failure.toString()));
@@ -257,6 +270,7 @@ public final class QuicEndpoint implements Peers {
                 .recover(failure -> Future.failedFuture(new IllegalStateException(unusable(bind, failure), failure)))
                 .map(address -> {
                     bound = new Endpoint(bind.host(), address.port());
+                    routing.opened();
                     return null;
                 });
     }
@@ -315,12 +329,50 @@ public final class QuicEndpoint implements Peers {
         if (settings.bind() == null) {
             return List.of();
         }
-        if (settings.advertised().isEmpty()) {
+        List<Endpoint> addresses = told;
+        if (addresses.isEmpty()) {
             return List.of(bound);
         }
-        return settings.advertised().stream()
+        return addresses.stream()
                 .map(endpoint -> endpoint.port() == 0 ? new Endpoint(endpoint.host(), bound.port()) : endpoint)
                 .toList();
+    }
+
+    @Override
+    public void advertise(List<Endpoint> addresses) {
+        Bounds.requireRange("addresses", addresses.size(), 0, Contact.MAX_ENDPOINTS);
+        told = List.copyOf(addresses);
+        loop.runOnContext(_ -> routing.relaysChanged());
+    }
+
+    @Override
+    public void useRelays(List<Endpoint> relays) {
+        List<Endpoint> distinct = relays.stream().distinct().toList();
+        Bounds.requireRange("relays", distinct.size(), 0, MAX_RELAYS);
+        loop.runOnContext(_ -> routing.relays().use(distinct));
+    }
+
+    @Override
+    public Future<Registered> awaitRelay(Endpoint relay) {
+        return onLoop(() -> routing.relays().await(relay));
+    }
+
+    /** Begins to relay for others, on this socket and on the TCP port with the same number. Without that port UDP still works. */
+    public Future<Void> serveRelay(RelayPolicy policy) {
+        return onLoop(() -> {
+            acceptors.put(StreamKind.RELAY, new Acceptor(loop, routing.serve(policy)::accept));
+            return routing.tunnels().listen().recover(failure -> {
+                LOG.warn(
+                        "TCP {} cannot be used: {}. Machines without UDP cannot use this relay; choose another --port.",
+                        bound,
+                        rootMessage(failure));
+                return Future.succeededFuture();
+            });
+        });
+    }
+
+    Routing routing() {
+        return routing;
     }
 
     List<Endpoint> busMembers() {
@@ -378,10 +430,18 @@ public final class QuicEndpoint implements Peers {
         if (known != null && known.isOpen()) {
             return Future.succeededFuture(known);
         }
-        return hint == null
-                ? Future.failedFuture(
-                        new PeerRefusedException(ErrorCode.LOST, "no address of " + id.toShortHex() + " is known."))
-                : tryInOrder(hint, 0);
+        List<Endpoint> hints = hint == null ? List.of() : hint.endpoints();
+        boolean alone = hints.size() == 1
+                && hints.getFirst().peer() == null
+                && !routing.dialler().isRacing(id)
+                && routing.routesTo(Mark.of(id, Hash256.ZERO)).isEmpty()
+                && !routing.relays().isPending();
+        Future<QuicPeer> made =
+                alone ? dial(hints.getFirst(), id) : routing.dialler().reach(id, hints);
+        return made.recover(failure -> {
+            QuicPeer came = peers.get(id); // the peer may have dialled meanwhile
+            return came != null && came.isOpen() ? Future.succeededFuture(came) : Future.failedFuture(failure);
+        });
     }
 
     @Override
@@ -423,18 +483,14 @@ public final class QuicEndpoint implements Peers {
         return acceptors.keySet();
     }
 
-    private Future<QuicPeer> tryInOrder(Contact contact, int index) {
-        Endpoint target = contact.endpoints().get(index);
+    /** With one address and no relay there is nothing to race, and callers that dial the address share the attempt. */
+    private Future<QuicPeer> dial(Endpoint target, NodeId id) {
         return dial(target)
-                .compose(peer -> peer.id().equals(contact.id())
+                .compose(peer -> peer.id().equals(id)
                         ? Future.succeededFuture(peer)
                         : Future.failedFuture(new PeerRefusedException(
                                 ErrorCode.LOST,
-                                target + " is " + peer.id().toShortHex() + ", not "
-                                        + contact.id().toShortHex() + ".")))
-                .recover(failure -> index + 1 < contact.endpoints().size()
-                        ? tryInOrder(contact, index + 1)
-                        : Future.failedFuture(failure));
+                                target + " is " + peer.id().toShortHex() + ", not " + id.toShortHex() + ".")));
     }
 
     @Override
@@ -445,8 +501,19 @@ public final class QuicEndpoint implements Peers {
 
     @Override
     public Future<PeerConnection> connectAsGuest(Endpoint target) {
-        return onLoop(() -> dial(Objects.requireNonNull(client), target, settings.secret(), true)
-                .map(peer -> peer));
+        NodeId named = target.peer();
+        return named != null
+                ? connectAsGuest(named.hash().toBytes(), List.of())
+                : onLoop(() -> routing.dialler().dial(target, true).map(peer -> peer));
+    }
+
+    @Override
+    public Future<PeerConnection> connectAsGuest(byte[] idPrefix, List<Endpoint> hints) {
+        byte[] prefix = idPrefix.clone();
+        return onLoop(() -> {
+            Bounds.requireRange("bytes of a node id", prefix.length, Mark.SIZE_BYTES, Hash256.SIZE_BYTES);
+            return routing.dialler().reachAsGuest(prefix, hints).map(peer -> peer);
+        });
     }
 
     private Future<QuicPeer> dial(Endpoint target) {
@@ -455,37 +522,10 @@ public final class QuicEndpoint implements Peers {
         if (pending != null && !(pending.succeeded() && !pending.result().isOpen())) {
             return pending;
         }
-        UdpTuning.Client dialer = client;
-        if (dialer == null) {
-            return Future.failedFuture(new IllegalStateException("the endpoint is not open"));
-        }
         Promise<QuicPeer> connected = loop.promise();
         dialing.put(target, connected.future());
         connected.future().onFailure(_ -> dialing.remove(target, connected.future()));
-        ClusterSecret secret = settings.secret();
-        dial(dialer, target, secret, false)
-                .recover(failure -> secret != null
-                                && secret.readings().size() > 1
-                                && failure instanceof PeerRefusedException refused
-                                && refused.code() == ErrorCode.SECRET
-                        ? dial(dialer, target, secret.readings().getLast(), false)
-                        : Future.failedFuture(failure))
-                .onComplete(connected);
-        return connected.future();
-    }
-
-    private Future<QuicPeer> dial(
-            UdpTuning.Client dialer, Endpoint target, @Nullable ClusterSecret secret, boolean guest) {
-        Promise<QuicPeer> connected = loop.promise();
-        dialer.connect(SocketAddress.inetSocketAddress(target.port(), target.host()))
-                .onFailure(failure -> connected.tryFail(new PeerRefusedException(
-                        ErrorCode.LOST,
-                        target + " does not answer: " + rootMessage(failure)
-                                + ". Is it running, and can its UDP port be reached from here?")))
-                .onSuccess(connection -> {
-                    dialer.made(connection);
-                    greeting.greet(connection, target, secret, guest, connected);
-                });
+        routing.dialler().dial(target, false).onComplete(connected);
         return connected.future();
     }
 
@@ -493,7 +533,8 @@ public final class QuicEndpoint implements Peers {
 
     private void accept(QuicConnection connection) {
         NodeId id = Greeting.peerId(connection);
-        if (id == null || taken >= maxTaken) {
+        Link link = routing.linkOf(connection);
+        if (id == null || taken >= maxTaken || link != null && !link.claim()) {
             connection.close();
             return;
         }
@@ -506,6 +547,9 @@ public final class QuicEndpoint implements Peers {
         });
         connection.closeHandler(_ -> {
             taken--;
+            if (link != null) {
+                routing.later(link::close);
+            }
             vertx.cancelTimer(timer);
             if (holder[0] != null) {
                 lost(holder[0]);
@@ -568,7 +612,10 @@ public final class QuicEndpoint implements Peers {
     /** The hello is done. On the event loop. */
     void established(QuicPeer peer) {
         connections.add(peer);
-
+        Link link = peer.link();
+        if (link != null) {
+            link.established(peer);
+        }
         if (peer.isOutgoing()) {
             peer.connection().streamHandler(stream -> {
                 stream.pause();
@@ -593,6 +640,10 @@ public final class QuicEndpoint implements Peers {
     private void lost(QuicPeer peer) {
         peer.markClosed();
         connections.remove(peer);
+        Link link = peer.link();
+        if (link != null) {
+            routing.later(link::close); // the codec has yet to send the close
+        }
         if (peers.remove(peer.id(), peer) || fromBeforeSleep.remove(peer) && !peers.containsKey(peer.id())) {
             LOG.debug("lost {}", peer);
             lossListeners.forEach(listener -> listener.accept(peer));
@@ -634,13 +685,22 @@ public final class QuicEndpoint implements Peers {
         return onLoop(() -> {
             vertx.cancelTimer(pings);
             lossListeners.clear(); // The peers are not gone; we are.
-            var closing = new ArrayList<Future<Void>>();
-            new ArrayList<>(connections).forEach(peer -> closing.add(closed(peer)));
-            return Future.join(closing).transform(_ -> {
-                Future<Void> serverClosed = server == null ? Future.succeededFuture() : server.close();
-                return serverClosed.transform(_ -> client == null ? Future.succeededFuture() : client.close());
-            });
+            // Linked connections first, since their last packets need the relays.
+            return closeAll(peer -> peer.link() != null)
+                    .transform(_ -> {
+                        routing.close();
+                        return closeAll(_ -> true);
+                    })
+                    .transform(_ -> server == null ? Future.succeededFuture() : server.close())
+                    .transform(_ -> routing.closeSockets());
         });
+    }
+
+    private Future<?> closeAll(Predicate<QuicPeer> which) {
+        return Future.join(List.copyOf(connections).stream()
+                .filter(which)
+                .map(QuicEndpoint::closed)
+                .toList());
     }
 
     private <T> Future<T> onLoop(Supplier<Future<T>> task) {
@@ -655,7 +715,7 @@ public final class QuicEndpoint implements Peers {
         return done.future();
     }
 
-    private static String rootMessage(Throwable failure) {
+    static String rootMessage(Throwable failure) {
         Throwable cause = failure;
         while (cause.getCause() != null && cause.getCause() != cause) {
             cause = cause.getCause();

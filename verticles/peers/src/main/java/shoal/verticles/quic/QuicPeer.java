@@ -7,6 +7,7 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.VertxInternal;
 import io.vertx.core.net.QuicConnection;
 import io.vertx.core.net.QuicStream;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -27,6 +28,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Traffic;
+import shoal.verticles.peer.Way;
 
 /** A QUIC connection whose hello is done. */
 final class QuicPeer implements PeerConnection {
@@ -38,6 +41,8 @@ final class QuicPeer implements PeerConnection {
     private final Endpoint remote;
     private final boolean outgoing;
     private final boolean guest;
+    private final @Nullable Link link;
+    private final boolean tunnelled;
     private volatile Gate.Pass pass;
     private volatile boolean open = true;
     private volatile Frame.@Nullable Welcome welcome;
@@ -63,7 +68,10 @@ final class QuicPeer implements PeerConnection {
         this.said = said;
         this.pass = pass;
         this.protocol = Greeting.protocol(connection);
-        this.remote = remote;
+        InetSocketAddress seen = Ip.literal(Greeting.remote(connection));
+        this.link = endpoint.routing().linkOf(connection);
+        this.tunnelled = link == null && seen != null && Ip.isAlias(seen);
+        this.remote = tunnelled ? Greeting.remote(connection) : remote;
         this.outgoing = outgoing;
         this.guest = guest;
     }
@@ -118,7 +126,36 @@ final class QuicPeer implements PeerConnection {
 
     @Override
     public Endpoint remote() {
-        return remote;
+        return link == null ? remote : link.remote();
+    }
+
+    @Override
+    public Way way() {
+        return link != null
+                ? link.way()
+                : new Way(null, tunnelled, tunnelled ? "UDP does not get through" : "its address can be reached");
+    }
+
+    @Override
+    public @Nullable String machineHost() {
+        return link != null ? link.machineHost() : tunnelled ? null : remote.host();
+    }
+
+    @Override
+    public Traffic traffic() {
+        return link == null ? Traffic.NONE : link.traffic();
+    }
+
+    /** Null for plain QUIC. */
+    @Nullable Link link() {
+        return link;
+    }
+
+    /** Takes a frame that follows the hello or the welcome. */
+    void heard(Frame frame) {
+        if (link != null) {
+            link.heard(frame);
+        }
     }
 
     @Override
@@ -229,6 +266,9 @@ final class QuicPeer implements PeerConnection {
 
     @Override
     public String toString() {
-        return role().text() + " " + id.toShortHex() + " at " + remote;
+        Way way = way();
+        InetSocketAddress at = Ip.literal(remote());
+        boolean hidden = at != null && Ip.isAlias(at);
+        return role().text() + " " + id.toShortHex() + (hidden ? " (" + way + ")" : " at " + remote());
     }
 }

@@ -27,6 +27,7 @@ import io.vertx.core.net.impl.ServerID;
 import io.vertx.core.net.impl.quic.QuicClientImpl;
 import io.vertx.core.net.impl.quic.QuicServerImpl;
 import io.vertx.core.spi.metrics.TransportMetrics;
+import java.util.Arrays;
 
 /**
  * What Vert.x does not let its users set: the size of datagrams, how many go together, when they are flushed, and the socket's buffers. The size of
@@ -63,10 +64,11 @@ final class UdpTuning {
     private static void tune(QuicCodecBuilder<?> builder, int payloadBytes) {
         builder.maxSendUdpPayloadSize(payloadBytes);
         builder.maxRecvUdpPayloadSize(LOOPBACK_PAYLOAD_BYTES);
+        builder.discoverPmtu(payloadBytes != LOOPBACK_PAYLOAD_BYTES); // else a narrower line carries nothing
         builder.flushStrategy(FlushStrategy.afterNumBytes(FLUSH_BYTES));
     }
 
-    private static ChannelHandler tuned(ChannelHandler handler, SegmentedSending sending) {
+    private static ChannelHandler tuned(SegmentedSending sending, ChannelHandler... handlers) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
@@ -84,7 +86,7 @@ final class UdpTuning {
                                 ChannelOption.RECVBUF_ALLOCATOR,
                                 new FixedRecvByteBufAllocator(bytes).maxMessagesPerRead(64));
                 channel.config().setOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WAITING_BYTES);
-                channel.pipeline().addLast(sending.new Watch(), handler);
+                channel.pipeline().addLast(sending.new Watch()).addLast(handlers);
             }
         };
     }
@@ -101,15 +103,26 @@ final class UdpTuning {
         }
     }
 
-    /** Takes connections. */
+    /** Takes connections, and lends its socket to a {@link Client}. */
     static final class Server extends QuicServerImpl {
         private final int payloadBytes;
         private final SegmentedSending sending;
+        private final Sorter.Ids ids = new Sorter.Ids(Seal.RANDOM.nextLong());
+        private final Client client;
+        private final Underlay underlay;
 
-        Server(Vertx vertx, QuicServerConfig config, ServerSSLOptions ssl, int payloadBytes) {
+        Server(Vertx vertx, QuicServerConfig config, ServerSSLOptions ssl, Client client, Underlay underlay) {
             super((VertxInternal) vertx, config, null, ssl);
-            this.payloadBytes = payloadBytes;
-            sending = new SegmentedSending(vertx, payloadBytes);
+            this.client = client;
+            this.underlay = underlay;
+            payloadBytes = client.payloadBytes;
+            sending = client.sending;
+        }
+
+        @Override
+        protected void handleBind(Channel socket, TransportMetrics<?> metrics) {
+            super.handleBind(socket, metrics);
+            client.use(socket, metrics);
         }
 
         @Override
@@ -117,7 +130,9 @@ final class UdpTuning {
                 throws Exception {
             return super.codecBuilder(context, metrics).map(builder -> {
                 tune(builder, payloadBytes);
-                ((QuicServerCodecBuilder) builder).option(SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, sending);
+                ((QuicServerCodecBuilder) builder)
+                        .connectionIdAddressGenerator(ids)
+                        .option(SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, sending);
                 return builder;
             });
         }
@@ -125,7 +140,11 @@ final class UdpTuning {
         @Override
         protected Future<ChannelHandler> channelHandler(
                 ContextInternal context, ServerID id, TransportMetrics<?> metrics) throws Exception {
-            return super.channelHandler(context, id, metrics).map(handler -> tuned(handler, sending));
+            // The dialling codec comes last, since a connect travels from the tail.
+            Future<ChannelHandler> dialling = client.codec(context, id, metrics);
+            return super.channelHandler(context, id, metrics)
+                    .compose(accepting -> dialling.map(
+                            codec -> tuned(sending, underlay, new Sorter(ids, accepting), accepting, codec)));
         }
     }
 
@@ -133,9 +152,12 @@ final class UdpTuning {
     static final class Client extends QuicClientImpl {
         private final int payloadBytes;
         private final SegmentedSending sending;
+        private final ChannelHandler[] before;
 
-        Client(Vertx vertx, QuicClientConfig config, ClientSSLOptions ssl, int payloadBytes) {
+        /** @param before stand before the codec if it opens a socket of its own */
+        Client(Vertx vertx, QuicClientConfig config, ClientSSLOptions ssl, int payloadBytes, ChannelHandler... before) {
             super((VertxInternal) vertx, config, null, ssl);
+            this.before = before;
             this.payloadBytes = payloadBytes;
             sending = new SegmentedSending(vertx, payloadBytes);
         }
@@ -145,6 +167,7 @@ final class UdpTuning {
                 throws Exception {
             return super.codecBuilder(context, metrics).map(builder -> {
                 tune(builder, payloadBytes);
+                builder.localConnectionIdLength(Sorter.DIALLED_ID_BYTES);
                 return builder;
             });
         }
@@ -152,7 +175,21 @@ final class UdpTuning {
         @Override
         protected Future<ChannelHandler> channelHandler(
                 ContextInternal context, ServerID id, TransportMetrics<?> metrics) throws Exception {
-            return super.channelHandler(context, id, metrics).map(handler -> tuned(handler, sending));
+            return codec(context, id, metrics).map(codec -> {
+                ChannelHandler[] all = Arrays.copyOf(before, before.length + 1);
+                all[before.length] = codec;
+                return tuned(sending, all);
+            });
+        }
+
+        private Future<ChannelHandler> codec(ContextInternal context, ServerID id, TransportMetrics<?> metrics)
+                throws Exception {
+            return super.channelHandler(context, id, metrics);
+        }
+
+        /** From now on it opens no socket of its own. */
+        private void use(Channel socket, TransportMetrics<?> metrics) {
+            handleBind(socket, metrics);
         }
 
         /** To be told of each connection that was made: its codec takes no options of channels to come. */

@@ -243,11 +243,12 @@ final class Watch {
 
         /** Makes the trip-wire. One that broke and is refused now means that nobody listens there any more. */
         private void lay(FrameStream over, int port) {
-            if (port == 0 || wiring || wire != null || port == unreachablePort) {
+            String host = over.peer().machineHost();
+            if (host == null || port == 0 || wiring || wire != null || port == unreachablePort) {
                 return;
             }
             wiring = true;
-            wires.connect(port, over.peer().remote().host())
+            wires.connect(port, host)
                     .onFailure(failure -> {
                         wiring = false;
                         boolean refused = String.valueOf(failure.getMessage()).contains("refused");

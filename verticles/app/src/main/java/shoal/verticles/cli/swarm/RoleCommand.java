@@ -45,6 +45,12 @@ public abstract class RoleCommand implements Callable<Integer> {
             description = "bootstrap: host:port, or a multiaddr whose port is read as QUIC's.")
     private List<String> bootstrap = List.of();
 
+    @Option(
+            names = "--relay",
+            paramLabel = "HOST[:PORT]",
+            description = "relay.use: a rendezvous that both sides can reach, for machines behind routers.")
+    private List<String> relays = List.of();
+
     @Option(names = "--cluster", paramLabel = "NAME", description = "cluster.name")
     private @Nullable String cluster;
 
@@ -95,6 +101,9 @@ public abstract class RoleCommand implements Callable<Integer> {
         }
         if (!bootstrap.isEmpty()) {
             reader.option("--bootstrap", "bootstrap", bootstrap);
+        }
+        if (!relays.isEmpty()) {
+            reader.option("--relay", "relay.use", relays);
         }
         option(reader, "--cluster", "cluster.name", cluster);
         apply(reader);

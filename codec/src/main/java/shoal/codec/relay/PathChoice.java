@@ -1,0 +1,439 @@
+package shoal.codec.relay;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Machine;
+
+/**
+ * Chooses the route on which one side of a link sends. A route is used only after a probe with a random nonce was answered on it, so
+ * nobody can turn traffic to an address that does not lead to the peer. Each side chooses for itself.
+ *
+ * <p>The peer's own addresses are probed at once. Its outer addresses are probed by both sides at the same moment, which the dialling
+ * side names in the other's clock: a router that answers strangers gives its machine another port if the peer's packet comes first.
+ * After a failure nothing goes that way until such a router has forgotten it.
+ */
+public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Effect> {
+    /** What can happen. */
+    public sealed interface Input {
+        /** The relays that this side is registered at now. */
+        record Relays(List<Route.Relayed> routes) implements Input {}
+
+        /** The peer's addresses, at first and after each change. */
+        record Offered(List<Endpoint> own, List<Endpoint> outer) implements Input {}
+
+        /** This side's addresses have changed. */
+        record Moved() implements Input {}
+
+        /** The dialling side asks for probes to its outer addresses at this time. */
+        record PunchAt(long nanos) implements Input {}
+
+        /** An authentic probe of the peer came on this route. */
+        record Probed(Route route) implements Input {}
+
+        /** An authentic answer came, with the peer's clock at the time when it answered. */
+        record Answered(long nonce, long peerNanos) implements Input {}
+
+        /** Data came on this route. It is not authenticated here, so it only delays a suspicion. */
+        record Heard(Route route) implements Input {}
+
+        /** Data was sent. */
+        record Sent() implements Input {}
+
+        record Tick() implements Input {}
+    }
+
+    /** What the machine wants. */
+    public sealed interface Effect {
+        /** @param large whether it is padded to the size of the link's largest datagram */
+        record Probe(Route route, long nonce, boolean large) implements Effect {}
+
+        /** @param large whether the route is known to carry the link's largest datagram */
+        record Use(Route route, boolean large, Reason reason) implements Effect {}
+
+        record AskToPunch(long peerNanos) implements Effect {}
+    }
+
+    /** Why the route in use was chosen. */
+    public enum Reason {
+        DIRECT,
+        SEARCHING,
+        NO_DIRECT_PATH,
+        DIRECT_PATH_STOPPED,
+        DIRECT_PATH_SLOWER
+    }
+
+    private static final long MILLI = 1_000_000;
+    private static final long NEVER = Long.MAX_VALUE;
+    private static final long LONG_AGO = Long.MIN_VALUE / 2;
+
+    private static final long PACE = 100 * MILLI;
+    private static final long CLOCK_PACE = 30 * MILLI;
+
+    /** For routes in reserve; it also keeps their mappings alive. */
+    private static final long SLOW_PACE = 2_000 * MILLI;
+
+    /** The route in use is watched so long after the last data, which is longer than between two beats of a serving node. */
+    private static final long LINGER = 350 * MILLI;
+
+    /** Beside two round trips, so that one lost probe raises no suspicion. */
+    private static final long GRACE = 150 * MILLI;
+
+    /** Data that still comes does not save a route whose probes go unanswered for so long: it works one way only. */
+    private static final long ONE_WAY = 2_000 * MILLI;
+
+    private static final long TRY_FOR = 1_500 * MILLI;
+    private static final long UNKNOWN_ROUND_TRIP = 250 * MILLI;
+    private static final long ROUND_TRIP_WINDOW = 10_000 * MILLI;
+
+    /** Linux keeps an unanswered UDP flow for 30 seconds. */
+    private static final long FIRST_SILENCE = 33_000 * MILLI;
+
+    private static final long LONGEST_SILENCE = 300_000 * MILLI;
+    private static final long LATEST_PUNCH = 5_000 * MILLI;
+    private static final int CLOCK_SAMPLES = 3;
+    private static final int LARGE_TRIES = 3;
+    private static final int MAX_PATHS = 40;
+    private static final int MAX_PENDING = 512;
+
+    private final boolean leads;
+    private final RandomGenerator random;
+    private final List<Effect> effects = new ArrayList<>();
+    private final Map<Route, Path> paths = new LinkedHashMap<>();
+    private final LinkedHashMap<Long, Pending> pending = new LinkedHashMap<>();
+    private Path current;
+    private Effect.@Nullable Use told;
+    private List<Endpoint> own = List.of();
+    private List<Endpoint> outer = List.of();
+    private boolean offered;
+    private boolean hadDirect;
+    private long trafficAt = LONG_AGO;
+    private long answeredAt = LONG_AGO;
+    private long punchedAt = LONG_AGO;
+    private long nextPunchAt = LONG_AGO;
+    private int failedPunches;
+    private int clockSamples;
+    private long clockRoundTrip = NEVER;
+    private long clockOffset;
+
+    private record Pending(Path path, long sentAt, boolean large) {}
+
+    private static final class Path {
+        final Route route;
+        boolean proven;
+        boolean suspect;
+        boolean large;
+        int largeTries;
+        long notBefore = LONG_AGO;
+        long tryUntil;
+        long probedAt = LONG_AGO;
+        long heardAt = LONG_AGO;
+        long unansweredSince = NEVER;
+        long roundTrip = UNKNOWN_ROUND_TRIP;
+        // The least round trips of this window and the last one; a route's own queue must not count against it.
+        long least = NEVER;
+        long leastBefore = NEVER;
+        long windowAt = LONG_AGO;
+
+        Path(Route route) {
+            this.route = route;
+        }
+
+        boolean isDirect() {
+            return route instanceof Route.Direct;
+        }
+
+        boolean works() {
+            return proven && !suspect;
+        }
+
+        boolean isMeasured() {
+            return least != NEVER;
+        }
+
+        void measured(long sample, long now) {
+            roundTrip = isMeasured() ? roundTrip + (sample - roundTrip) / 4 : sample;
+            if (now - windowAt >= ROUND_TRIP_WINDOW) {
+                windowAt = now;
+                leastBefore = least;
+                least = NEVER;
+            }
+            least = Math.min(least, sample);
+        }
+
+        long suspectAt() {
+            if (unansweredSince == NEVER || suspect) {
+                return NEVER;
+            }
+            long patience = GRACE + 2 * roundTrip;
+            return Math.min(Math.max(unansweredSince, heardAt) + patience, unansweredSince + ONE_WAY + 2 * patience);
+        }
+
+        /** A relay has a budget and a third party's line, and TCP holds all packets up behind a lost one. */
+        long cost() {
+            long nanos = isMeasured() ? Math.min(least, leastBefore) : roundTrip;
+            return switch (route) {
+                case Route.Direct _ -> nanos;
+                case Route.Relayed relayed -> nanos * 3 / 2 + (relayed.tcp() ? 100 : 50) * MILLI;
+            };
+        }
+    }
+
+    /**
+     * @param first the route that carried the handshake
+     * @param leads whether this side dialled
+     * @param random gives nonces that the peer cannot guess
+     */
+    public PathChoice(Route first, boolean leads, RandomGenerator random) {
+        this.leads = leads;
+        this.random = random;
+        current = new Path(first);
+        current.proven = true;
+        paths.put(first, current);
+    }
+
+    @Override
+    public List<Effect> handle(Input input, long now) {
+        effects.clear();
+        switch (input) {
+            case Input.Relays(List<Route.Relayed> routes) -> relays(routes, now);
+            case Input.Offered(List<Endpoint> itsOwn, List<Endpoint> itsOuter) -> offered(itsOwn, itsOuter, now);
+            case Input.Moved() -> punchSoon(now);
+            case Input.PunchAt(long nanos) -> {
+                if (!leads && now - punchedAt >= TRY_FOR) {
+                    punch(Math.clamp(nanos, now, now + LATEST_PUNCH));
+                }
+            }
+            case Input.Probed(Route route) -> probed(route, now);
+            case Input.Answered(long nonce, long peerNanos) -> answered(nonce, peerNanos, now);
+            case Input.Heard(Route route) -> {
+                trafficAt = now;
+                Path path = paths.get(route);
+                if (path != null) {
+                    path.heardAt = now;
+                }
+            }
+            case Input.Sent() -> trafficAt = now;
+            case Input.Tick() -> {}
+        }
+        judge(now);
+        choose();
+        lead(now);
+        probe(now);
+        var use = new Effect.Use(current.route, current.large, reason());
+        if (!use.equals(told)) {
+            told = use;
+            effects.add(use);
+        }
+        return effects;
+    }
+
+    private void relays(List<Route.Relayed> routes, long now) {
+        paths.keySet().removeIf(route -> route instanceof Route.Relayed && !routes.contains(route));
+        for (Route.Relayed route : routes) {
+            attempt(route, now);
+        }
+    }
+
+    private void offered(List<Endpoint> itsOwn, List<Endpoint> itsOuter, long now) {
+        for (Endpoint address : itsOwn) {
+            if (!own.contains(address)) {
+                attempt(new Route.Direct(address), now);
+            }
+        }
+        if (!outer.containsAll(itsOuter)) {
+            punchSoon(now);
+        }
+        own = itsOwn;
+        outer = itsOuter;
+        offered = true;
+    }
+
+    private void punchSoon(long now) {
+        nextPunchAt = Math.min(nextPunchAt, Math.max(now, punchedAt + TRY_FOR + GRACE));
+        failedPunches = 0;
+    }
+
+    /** A probe from an address that nobody has told comes from behind a router that takes a new port for each peer. */
+    private void probed(Route route, long now) {
+        Path path = paths.get(route);
+        if (path == null && route instanceof Route.Direct || path != null && !path.proven) {
+            attempt(route, now);
+        }
+    }
+
+    private void attempt(Route route, long at) {
+        Path path = paths.get(route);
+        if (path == null && paths.size() < MAX_PATHS) {
+            path = new Path(route);
+            paths.put(route, path);
+        }
+        if (path != null && !path.proven) {
+            path.notBefore = at;
+            path.tryUntil = at + TRY_FOR;
+        }
+    }
+
+    private void punch(long at) {
+        punchedAt = at;
+        outer.forEach(address -> attempt(new Route.Direct(address), at));
+        own.forEach(address -> attempt(new Route.Direct(address), at));
+    }
+
+    private void answered(long nonce, long peerNanos, long now) {
+        Pending probe = pending.remove(nonce);
+        if (probe == null) {
+            return;
+        }
+        Path path = probe.path();
+        long roundTrip = now - probe.sentAt();
+        path.proven = true;
+        path.suspect = false;
+        path.unansweredSince = NEVER;
+        path.large |= probe.large();
+        path.measured(roundTrip, now);
+        answeredAt = now;
+        if (path.isDirect()) {
+            hadDirect = true;
+            failedPunches = 0;
+        }
+        if (wantsPunch(now)) { // as in NTP, the quickest exchange says most about the other clock
+            clockSamples++;
+            if (roundTrip < clockRoundTrip) {
+                clockRoundTrip = roundTrip;
+                clockOffset = peerNanos - (now - roundTrip / 2);
+            }
+        }
+    }
+
+    private void judge(long now) {
+        for (var each = paths.values().iterator(); each.hasNext(); ) {
+            Path path = each.next();
+            if (path.proven && now >= path.suspectAt()) {
+                path.suspect = true;
+                path.tryUntil = now + TRY_FOR;
+            }
+            // While no route answers, the peer itself may be stalled.
+            boolean over = path.proven ? path.suspect && answeredAt >= path.tryUntil : now >= path.tryUntil;
+            if (over && path.isDirect() && path != current) {
+                each.remove();
+            }
+        }
+    }
+
+    private void choose() {
+        Path best = null;
+        for (Path path : paths.values()) {
+            if (path.works() && (best == null || path.cost() < best.cost())) {
+                best = path;
+            }
+        }
+        boolean gone = paths.get(current.route) != current;
+        if (best == null) {
+            // A router that forgot everything lets the relay in again first.
+            if (gone || current.isDirect()) {
+                current = paths.values().stream()
+                        .filter(path -> !path.isDirect() && (path.proven || gone))
+                        .findFirst()
+                        .orElse(current);
+            }
+        } else if (gone || !current.works() || best.cost() < current.cost() * 4 / 5 - MILLI) {
+            current = best;
+        }
+    }
+
+    private boolean hasDirect() {
+        return paths.values().stream().anyMatch(path -> path.isDirect() && path.proven);
+    }
+
+    private boolean mayPunch() {
+        return leads && offered && !(own.isEmpty() && outer.isEmpty()) && !hasDirect();
+    }
+
+    private boolean wantsPunch(long now) {
+        return now >= nextPunchAt && mayPunch();
+    }
+
+    private void lead(long now) {
+        if (clockSamples >= CLOCK_SAMPLES && wantsPunch(now)) {
+            long at = now + current.roundTrip + GRACE;
+            effects.add(new Effect.AskToPunch(at + clockOffset));
+            punch(at);
+            long silence = FIRST_SILENCE << Math.clamp(failedPunches++ - 2, 0, 4);
+            nextPunchAt = at + TRY_FOR + Math.min(silence, LONGEST_SILENCE);
+            clockSamples = 0;
+            clockRoundTrip = NEVER;
+        }
+    }
+
+    private void probe(long now) {
+        for (Path path : paths.values()) {
+            if (now >= probeAt(path, now)) {
+                path.probedAt = now;
+                path.unansweredSince = Math.min(path.unansweredSince, now);
+                send(path, false, now);
+                if (path.works() && !path.large && path.largeTries < LARGE_TRIES) {
+                    path.largeTries++;
+                    send(path, true, now);
+                }
+            }
+        }
+    }
+
+    private void send(Path path, boolean large, long now) {
+        long nonce = random.nextLong();
+        pending.put(nonce, new Pending(path, now, large));
+        if (pending.size() > MAX_PENDING) {
+            pending.pollFirstEntry();
+        }
+        effects.add(new Effect.Probe(path.route, nonce, large));
+    }
+
+    private long probeAt(Path path, long now) {
+        return Math.max(path.notBefore, path.probedAt + pace(path, now));
+    }
+
+    private long pace(Path path, long now) {
+        if (!path.works()) {
+            return path.probedAt < path.tryUntil || !current.works() && path.probedAt < answeredAt + 10 * TRY_FOR
+                    ? PACE
+                    : SLOW_PACE;
+        }
+        if (path == current && wantsPunch(now)) {
+            return CLOCK_PACE;
+        }
+        boolean watched = path == current && path.probedAt < trafficAt + LINGER;
+        boolean unsized = !path.large && path.largeTries < LARGE_TRIES;
+        return watched || unsized || path.unansweredSince != NEVER ? PACE : SLOW_PACE;
+    }
+
+    private Reason reason() {
+        if (current.isDirect()) {
+            return Reason.DIRECT;
+        }
+        if (paths.values().stream().anyMatch(path -> path.isDirect() && path.works())) {
+            return Reason.DIRECT_PATH_SLOWER;
+        }
+        if (hadDirect) {
+            return Reason.DIRECT_PATH_STOPPED;
+        }
+        boolean tries = paths.values().stream().anyMatch(Path::isDirect);
+        boolean nowhere = offered && own.isEmpty() && outer.isEmpty();
+        return nowhere || punchedAt != LONG_AGO && !tries ? Reason.NO_DIRECT_PATH : Reason.SEARCHING;
+    }
+
+    /** The probes of the route in use wake the machine often enough for all that is not named here. */
+    @Override
+    public long deadlineNanos() {
+        long deadline = NEVER;
+        for (Path path : paths.values()) {
+            deadline = Math.min(deadline, probeAt(path, path.probedAt));
+            deadline = Math.min(deadline, path.proven ? path.suspectAt() : NEVER);
+        }
+        return deadline;
+    }
+}
