@@ -37,6 +37,7 @@
     <hazelcast.version>5.6.0</hazelcast.version>
     <jackson.version>3.1.5</jackson.version>
     <jackson2.version>2.21.8</jackson2.version>
+    <jmdns.version>3.6.5</jmdns.version>
     <jmh.version>1.37</jmh.version>
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -49,9 +50,11 @@
     <openai-java.version>4.111.0</openai-java.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
+    <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
     <twelvemonkeys.version>3.15.0</twelvemonkeys.version>
     <vertx.version>5.2.3</vertx.version>
+    <zxing.version>3.5.4</zxing.version>
 
     <!-- Tools of the build. -->
     <errorprone.version>2.50.0</errorprone.version>
@@ -241,6 +244,21 @@
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>${picocli.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jmdns</groupId>
+        <artifactId>jmdns</artifactId>
+        <version>${jmdns.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.nayuki</groupId>
+        <artifactId>qrcodegen</artifactId>
+        <version>${qrcodegen.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.zxing</groupId>
+        <artifactId>core</artifactId>
+        <version>${zxing.version}</version>
       </dependency>
       <dependency>
         <groupId>org.webjars.npm</groupId>

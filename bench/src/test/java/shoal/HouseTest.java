@@ -166,6 +166,7 @@ class HouseTest {
                 "codec.base",
                 "codec.gguf",
                 "codec.metainfo");
+        may("verticles.lan", "codec.base");
         may("verticles.path", "codec.base");
         may("verticles.peer", "verticles.identity", "codec.base", "codec.wire");
         for (String user :
@@ -417,6 +418,8 @@ class HouseTest {
                         "image decoding",
                         under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
                         "verticles.picture"),
+                alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
+                alone("the QR encoder", under("io.nayuki"), "verticles.cli.common"),
                 alone("JLine", under("org.jline"), "verticles.cli.model"),
                 alone("Logback", under("ch.qos.logback"), "verticles.cli"),
                 alone("the schema validator", under("com.networknt"), "verticles.config"),

@@ -19,6 +19,8 @@ public final class TrespasserManager {
     io.micrometer.core.instrument.Counter counter;
     picocli.CommandLine commandLine;
     org.jline.reader.LineReader lines;
+    javax.jmdns.JmDNS dns;
+    io.nayuki.qrcodegen.QrCode code;
     ch.qos.logback.classic.Level level;
     com.networknt.schema.Schema schema;
     tools.jackson.databind.json.JsonMapper json;
