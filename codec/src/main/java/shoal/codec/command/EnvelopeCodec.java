@@ -252,6 +252,16 @@ public final class EnvelopeCodec {
                 if (!has.architectures().isEmpty()) {
                     has.architectures().forEach(capabilities.putArray("architectures")::add);
                 }
+                if (!has.name().isEmpty()) {
+                    capabilities.put("name", has.name());
+                }
+                has.links()
+                        .forEach(link -> capabilities
+                                .withArrayProperty("links")
+                                .addObject()
+                                .put("node_id", link.to().toHex())
+                                .put("way", link.way())
+                                .put("why", link.why()));
             }
             case Result.RoundTrips trips -> {
                 ArrayNode peers = json.putArray("peers");
@@ -677,7 +687,13 @@ public final class EnvelopeCodec {
                         : List.of(),
                 has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE,
                 has.flagOr("embeds", false),
-                has.has("architectures") ? has.texts("architectures") : List.of());
+                has.has("architectures") ? has.texts("architectures") : List.of(),
+                has.has("name") ? has.text("name") : "",
+                has.has("links")
+                        ? has.list(
+                                "links",
+                                link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
+                        : List.of());
     }
 
     /** Skips names that only a later version knows. */

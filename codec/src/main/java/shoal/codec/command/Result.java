@@ -70,9 +70,53 @@ public sealed interface Result {
             List<Speed> speeds,
             Set<ActivationType> activations,
             boolean embeds,
-            List<String> architectures)
+            List<String> architectures,
+            String name,
+            List<Link> links)
             implements Result {
+        /** Describes a node that tells no name and no links. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds,
+                Set<ActivationType> activations,
+                boolean embeds,
+                List<String> architectures) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    activations,
+                    embeds,
+                    architectures,
+                    "",
+                    List.of());
+        }
+
         public Capabilities {
+            links = List.copyOf(links);
             activations = Set.copyOf(activations);
             architectures = List.copyOf(architectures);
             speeds = List.copyOf(speeds);
@@ -208,8 +252,19 @@ public sealed interface Result {
                     others,
                     activations,
                     embeds,
-                    architectures);
+                    architectures,
+                    name,
+                    links);
         }
+    }
+
+    /**
+     * The way that a connection takes now, for people to read.
+     *
+     * @param way such as "direct" or "relay 203.0.113.1:51820"
+     */
+    record Link(NodeId to, String way, String why) {
+        public static final int MAX_LINKS = 64;
     }
 
     /**

@@ -1293,6 +1293,100 @@ public sealed interface Frame {
         }
     }
 
+    // ---------------------------------------------------------------------------------------------- COMMAND
+
+    /** A request, its reply, or a broadcast, as the event bus would carry it. */
+    record Envelope(String json) implements Frame {
+        public static final int MAX_BYTES = 64 * 1024;
+
+        public Envelope {
+            requireText("envelope", json, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.ENVELOPE;
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- MEMBERS
+
+    /**
+     * Asks the owner for a membership of the connection's key.
+     *
+     * @param ticket the secret of an invitation code
+     * @param standbyBytes how large a model the machine would keep whole in order to stand by; 0 for none
+     * @param addresses where the machine's node will listen
+     */
+    record Redeem(ByteBuffer ticket, String name, long standbyBytes, boolean reachable, List<Endpoint> addresses)
+            implements Frame {
+        public static final int TICKET_BYTES = 10;
+        public static final int MAX_NAME_BYTES = 128;
+
+        public Redeem {
+            requireRange("ticket size", ticket.remaining(), TICKET_BYTES, TICKET_BYTES);
+            requireText("name", name, MAX_NAME_BYTES);
+            requireRange("standby bytes", standbyBytes, 0, Varint.MAX);
+            requireRange("endpoints", addresses.size(), 0, Contact.MAX_ENDPOINTS);
+            addresses = List.copyOf(addresses);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.REDEEM;
+        }
+    }
+
+    /** The answer to {@link Redeem}: the signed membership, and the roster that lists it. */
+    record Admitted(ByteBuffer membership, RosterNews roster) implements Frame {
+        public static final int MAX_MEMBERSHIP_BYTES = 1024;
+
+        public Admitted {
+            requireRange("membership size", membership.remaining(), 1, MAX_MEMBERSHIP_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.ADMITTED;
+        }
+    }
+
+    /**
+     * The newest signed roster that the sender has; the answer is the receiver's.
+     *
+     * @param epochSeconds the sender's clock
+     */
+    record RosterNews(ByteBuffer signed, long epochSeconds) implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+
+        /** The end of the year 9999. */
+        public static final long MAX_SECONDS = 253_402_300_799L;
+
+        public RosterNews {
+            requireRange("roster size", signed.remaining(), 1, MAX_BYTES);
+            requireRange("time", epochSeconds, 0, MAX_SECONDS);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.ROSTER;
+        }
+    }
+
+    /** What a user asks of the process on the same machine, or a member of the owner, as one JSON object; and its answer. */
+    record Order(String json) implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+
+        public Order {
+            requireText("order", json, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.ORDER;
+        }
+    }
+
     // ---------------------------------------------------------------------------------------------- PICTURE
 
     /** Asks for the vectors of a picture that is resized already. @param projector the node fetches it if it must */

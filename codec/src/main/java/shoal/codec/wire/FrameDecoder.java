@@ -366,6 +366,20 @@ public final class FrameDecoder {
                 new Frame.Rested(Availability.ofNumber(c.readUnsignedByte("availability")), readFlag(c, "relieved"));
             case ASK_WAITING -> new Frame.AskWaiting();
             case WAITING -> new Frame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case ENVELOPE -> new Frame.Envelope(c.readText("envelope", Frame.Envelope.MAX_BYTES));
+            case REDEEM ->
+                new Frame.Redeem(
+                        c.readSlice("ticket", Frame.Redeem.TICKET_BYTES),
+                        c.readText("name", Frame.Redeem.MAX_NAME_BYTES),
+                        c.readVarint("standby bytes", 0, Varint.MAX),
+                        readFlag(c, "reachable"),
+                        readEndpoints(c, Contact.MAX_ENDPOINTS));
+            case ADMITTED ->
+                new Frame.Admitted(
+                        ByteBuffer.wrap(c.readSizedBytes("membership", Frame.Admitted.MAX_MEMBERSHIP_BYTES)),
+                        readRoster(c));
+            case ROSTER -> readRoster(c);
+            case ORDER -> new Frame.Order(c.readText("order", Frame.Order.MAX_BYTES));
             case RELAY_REGISTER -> new Frame.RelayRegister(c.readHash("salt"));
             case RELAY_REGISTERED -> new Frame.RelayRegistered(c.readLong("ticket"), c.readHash("key"));
             case RELAY_CHECK -> new Frame.RelayCheck(c.readLong("nonce"));
@@ -644,6 +658,12 @@ public final class FrameDecoder {
 
     private static List<Contact> readContacts(ByteCursor c) {
         return readList(c, "contacts", Frame.MAX_CONTACTS, 33, () -> readContact(c));
+    }
+
+    private static Frame.RosterNews readRoster(ByteCursor c) {
+        return new Frame.RosterNews(
+                ByteBuffer.wrap(c.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES)),
+                c.readVarint("time", 0, Frame.RosterNews.MAX_SECONDS));
     }
 
     private static SignedRecord readRecord(ByteCursor c) {

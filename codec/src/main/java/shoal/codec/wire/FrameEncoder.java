@@ -252,6 +252,17 @@ public final class FrameEncoder {
             case Frame.Rested f -> w.putByte(f.availability().number()).putByte(f.relieved() ? 1 : 0);
             case Frame.AskWaiting _ -> {}
             case Frame.Waiting f -> w.putText(f.reason());
+            case Frame.Envelope f -> w.putText(f.json());
+            case Frame.Redeem f -> {
+                w.putBytes(f.ticket())
+                        .putText(f.name())
+                        .putVarint(f.standbyBytes())
+                        .putByte(f.reachable() ? 1 : 0);
+                putEndpoints(w, f.addresses());
+            }
+            case Frame.Admitted f -> writeFields(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
+            case Frame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
+            case Frame.Order f -> w.putText(f.json());
             case Frame.RelayRegister f -> w.putHash(f.salt());
             case Frame.RelayRegistered f -> w.putLong(f.ticket()).putHash(f.key());
             case Frame.RelayCheck f -> w.putLong(f.nonce());

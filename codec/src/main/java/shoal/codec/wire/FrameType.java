@@ -82,6 +82,11 @@ public enum FrameType {
     DOOR_ASK(0x70, StreamKind.DOOR, Frame.DoorAsk.MAX_BODY_BYTES + 16 * 1024),
     DOOR_HEAD(0x71, StreamKind.DOOR, 2 * 1024),
     DOOR_BYTES(0x72, StreamKind.DOOR, Frame.DoorBytes.MAX_BYTES),
+    ENVELOPE(0xa0, StreamKind.COMMAND, Frame.Envelope.MAX_BYTES + 8),
+    REDEEM(0xa1, StreamKind.MEMBERS, 4 * 1024),
+    ADMITTED(0xa2, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 2048),
+    ROSTER(0xa3, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 16),
+    ORDER(0xa4, StreamKind.MEMBERS, Frame.Order.MAX_BYTES + 8),
     DIAL_BACK(0x80, StreamKind.REACH, 512),
     DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024),
 

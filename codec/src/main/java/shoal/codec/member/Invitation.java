@@ -1,0 +1,50 @@
+package shoal.codec.member;
+
+import shoal.codec.base.Bounds;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.base.Varint;
+import shoal.codec.wire.Right;
+
+/**
+ * A right that the owner has signed for whoever knows a ticket. Times are seconds since 1970 on the owner's clock, and only that
+ * clock judges them.
+ *
+ * @param ticket SHA-256 of the secret in the {@link InvitationCode}
+ * @param uses how many machines may join by it
+ */
+public record Invitation(Hash256 ticket, Right right, long issuedAt, long expiresAt, int uses) {
+    public Invitation {
+        if (!right.includes(Right.FILES) || right.includes(Right.COORDINATE)) {
+            throw new IllegalArgumentException("an invitation gives compute, ask or files, not " + right.text());
+        }
+        Bounds.requireRange("uses", uses, 1, Roster.MAX_MEMBERS);
+        Bounds.requireRange("expiry", expiresAt, issuedAt, Varint.MAX);
+    }
+
+    public Signed sign(Signer owner) {
+        return Signed.of(
+                Signed.Purpose.INVITATION,
+                new ByteWriter()
+                        .putHash(ticket)
+                        .putVarint(right.ordinal())
+                        .putVarint(issuedAt)
+                        .putVarint(expiresAt)
+                        .putVarint(uses),
+                owner);
+    }
+
+    /** @throws MalformedException unless the owner signed it */
+    public static Invitation open(Signed signed, NodeId owner) {
+        return signed.open(
+                Signed.Purpose.INVITATION,
+                owner,
+                in -> new Invitation(
+                        in.readHash("ticket"),
+                        Fields.readRight(in),
+                        in.readVarint("issued at", 0, Varint.MAX),
+                        in.readVarint("expires at", 0, Varint.MAX),
+                        (int) in.readVarint("uses", 1, Roster.MAX_MEMBERS)));
+    }
+}

@@ -1,0 +1,140 @@
+package shoal.codec.member;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+
+/** The invitations that an owner has given out, oldest first, and who has used them. */
+public record Ledger(List<Entry> entries) {
+    public static final Ledger EMPTY = new Ledger(List.of());
+
+    static final int MAX_ENTRIES = 1024;
+
+    /** An expired invitation is kept so long, in order to tell its holder that it is old rather than unknown. */
+    private static final long KEPT_SECONDS = Duration.ofDays(30).toSeconds();
+
+    /** A clock may be corrected by so much without doubt about an invitation's age. */
+    private static final long CLOCK_SLACK_SECONDS = Duration.ofMinutes(10).toSeconds();
+
+    private static final String REMEDY = " Ask the swarm's owner for another: shoal invite";
+
+    /** @param withdrawn since a machine that joined by it was removed, and could else come back under a new key */
+    public record Entry(Signed signed, Invitation invitation, List<NodeId> usedBy, boolean withdrawn) {
+        public Entry {
+            usedBy = List.copyOf(usedBy);
+        }
+    }
+
+    /** What a redeemed invitation leaves: the new ledger and roster, and the membership for the machine. */
+    public record Redeemed(Ledger ledger, Roster roster, Membership membership) {}
+
+    public Ledger {
+        entries = List.copyOf(entries);
+    }
+
+    /** Drops the invitations that are long expired, and beyond the limit those that expire first. */
+    public Ledger issue(Invitation invitation, Signer owner) {
+        var kept = new ArrayList<>(entries);
+        kept.removeIf(entry -> entry.invitation().expiresAt() + KEPT_SECONDS < invitation.issuedAt());
+        if (kept.size() >= MAX_ENTRIES) {
+            kept.remove(Collections.min(
+                    kept, Comparator.comparingLong(entry -> entry.invitation().expiresAt())));
+        }
+        kept.add(new Entry(invitation.sign(owner), invitation, List.of(), false));
+        return new Ledger(kept);
+    }
+
+    /**
+     * A member that asks again, as after a lost answer, keeps its membership and costs no use.
+     *
+     * @param machine the proven key of who asks
+     * @param serial for a new membership
+     * @throws NotAdmittedException with cause and remedy
+     */
+    public Redeemed redeem(Frame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
+        Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
+        Entry entry = entries.stream()
+                .filter(each -> each.invitation().ticket().equals(ticket))
+                .findFirst()
+                .orElseThrow(() -> new NotAdmittedException("this swarm does not know the invitation." + REMEDY));
+        if (machine.equals(roster.owner().id())) {
+            throw new NotAdmittedException(
+                    "this machine has the key of the swarm's owner. Join with a store of its own: --store DIR");
+        }
+        Invitation invitation = entry.invitation();
+        Optional<Member> known = roster.member(machine);
+        if (known.isPresent()
+                && entry.usedBy().contains(machine)
+                && invitation.right() == least(known.get().right())) {
+            return new Redeemed(this, roster, new Membership(known.get().serial(), machine, invitation.right()));
+        }
+        requireValid(entry, nowSeconds);
+        if (roster.isFull()) {
+            throw new NotAdmittedException(
+                    "the swarm is full: it has " + roster.members().size() + " of " + Roster.MAX_MEMBERS
+                            + " members, and has removed " + roster.removed().size() + ".");
+        }
+        var member = new Member(
+                serial,
+                machine,
+                roster.freeName(wish.name(), machine),
+                invitation.right(),
+                wish.standbyBytes() > roster.charter().modelBytes(),
+                wish.reachable(),
+                wish.addresses());
+        var used = new Entry(
+                entry.signed(),
+                invitation,
+                Stream.concat(entry.usedBy().stream(), Stream.of(machine)).toList(),
+                false);
+        return new Redeemed(
+                new Ledger(entries.stream()
+                        .map(each -> each == entry ? used : each)
+                        .toList()),
+                roster.with(member),
+                new Membership(serial, machine, invitation.right()));
+    }
+
+    /** Only the roster makes a member the standby; it was invited to compute. */
+    private static Right least(Right right) {
+        return right == Right.COORDINATE ? Right.COMPUTE : right;
+    }
+
+    private static void requireValid(Entry entry, long nowSeconds) {
+        Invitation invitation = entry.invitation();
+        if (entry.withdrawn()) {
+            throw new NotAdmittedException(
+                    "the invitation was withdrawn when a machine that had used it was removed." + REMEDY);
+        }
+        if (nowSeconds < invitation.issuedAt() - CLOCK_SLACK_SECONDS) {
+            throw new NotAdmittedException("the owner's clock says " + Instant.ofEpochSecond(nowSeconds)
+                    + ", which is before the invitation was made." + REMEDY);
+        }
+        if (nowSeconds > invitation.expiresAt()) {
+            throw new NotAdmittedException("the invitation expired at " + Instant.ofEpochSecond(invitation.expiresAt())
+                    + " by the owner's clock." + REMEDY);
+        }
+        if (entry.usedBy().size() >= invitation.uses()) {
+            throw new NotAdmittedException("the invitation is used up: it was for "
+                    + (invitation.uses() == 1 ? "one machine." : invitation.uses() + " machines.") + REMEDY);
+        }
+    }
+
+    /** Withdraws every invitation that the machine has used. */
+    public Ledger withdrawUsedBy(NodeId machine) {
+        return new Ledger(entries.stream()
+                .map(entry -> entry.usedBy().contains(machine)
+                        ? new Entry(entry.signed(), entry.invitation(), entry.usedBy(), true)
+                        : entry)
+                .toList());
+    }
+}

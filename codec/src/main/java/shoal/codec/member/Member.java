@@ -1,0 +1,77 @@
+package shoal.codec.member;
+
+import java.util.List;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+
+/**
+ * One machine in a roster.
+ *
+ * @param serial of its {@link Membership}
+ * @param id the machine's key, which is that of its node
+ * @param canStandBy whether it has room for the whole model, and its user allows that
+ * @param reachable whether it believes that strangers can reach it, so that it is of use as a relay
+ * @param addresses of its node when it last told them
+ */
+public record Member(
+        long serial,
+        NodeId id,
+        String name,
+        Right right,
+        boolean canStandBy,
+        boolean reachable,
+        List<Endpoint> addresses) {
+    public static final int MAX_NAME_BYTES = Frame.Redeem.MAX_NAME_BYTES;
+
+    /** A name has so many code points at most, which leaves room for a number behind it. */
+    private static final int MAX_NAME_LENGTH = 30;
+
+    public Member {
+        requireName(name);
+        addresses = Fields.bounded(addresses);
+    }
+
+    /** Makes a name of what somebody typed: short, and without characters that would steer a terminal. */
+    public static String nameOf(String typed) {
+        String visible = typed.replaceAll("[\\p{C}\\p{Z}]+", " ").strip();
+        int length = Math.min(MAX_NAME_LENGTH, visible.codePointCount(0, visible.length()));
+        return visible.isEmpty()
+                ? "machine"
+                : visible.substring(0, visible.offsetByCodePoints(0, length)).strip();
+    }
+
+    static void requireName(String name) {
+        Bounds.requireText("name", name, MAX_NAME_BYTES);
+        if (name.isEmpty()
+                || name.codePoints()
+                        .anyMatch(c -> Character.isISOControl(c) || Character.getType(c) == Character.FORMAT)) {
+            throw new IllegalArgumentException("a name is empty or has control characters");
+        }
+    }
+
+    public Member withRight(Right other) {
+        return new Member(serial, id, name, other, canStandBy, reachable, addresses);
+    }
+
+    void write(ByteWriter out) {
+        out.putLong(serial).putHash(id.hash()).putText(name).putVarint(right.ordinal());
+        out.putVarint(canStandBy ? 1 : 0).putVarint(reachable ? 1 : 0);
+        Fields.putAddresses(out, addresses);
+    }
+
+    static Member read(ByteCursor in) {
+        return new Member(
+                in.readLong("serial"),
+                new NodeId(in.readHash("machine")),
+                in.readText("name", MAX_NAME_BYTES),
+                Fields.readRight(in),
+                Fields.readFlag(in, "can stand by"),
+                Fields.readFlag(in, "reachable"),
+                Fields.readAddresses(in));
+    }
+}

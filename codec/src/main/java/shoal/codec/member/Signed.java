@@ -1,0 +1,84 @@
+package shoal.codec.member;
+
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.Signature;
+import java.security.spec.X509EncodedKeySpec;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.SignedRecord;
+
+/** Bytes with the key that signed them. The signature covers a purpose too, so that it cannot be used for another one. */
+public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signature) {
+    enum Purpose {
+        INVITATION,
+        MEMBERSHIP,
+        DELEGATION,
+        ROSTER;
+
+        byte[] before(ByteBuffer content) {
+            return new ByteWriter()
+                    .putText("shoal " + name().toLowerCase(Locale.ROOT))
+                    .putBytes(content)
+                    .toBytes();
+        }
+    }
+
+    static Signed of(Purpose purpose, ByteWriter content, Signer signer) {
+        ByteBuffer bytes = ByteBuffer.wrap(content.toBytes());
+        return new Signed(
+                bytes, ByteBuffer.wrap(signer.publicKey()), ByteBuffer.wrap(signer.sign(purpose.before(bytes))));
+    }
+
+    /** Checks the form only. @throws MalformedException if the bytes are cut short or too many */
+    public static Signed parse(ByteBuffer bytes) {
+        return read(new ByteCursor(bytes));
+    }
+
+    static Signed read(ByteCursor in) {
+        return new Signed(
+                ByteBuffer.wrap(in.readSizedBytes("signed content", Frame.RosterNews.MAX_BYTES)),
+                ByteBuffer.wrap(in.readSizedBytes("public key", SignedRecord.MAX_KEY_BYTES)),
+                ByteBuffer.wrap(in.readSizedBytes("signature", SignedRecord.MAX_SIGNATURE_BYTES)));
+    }
+
+    public ByteBuffer toBytes() {
+        var out = new ByteWriter();
+        for (ByteBuffer part : List.of(content, publicKey, signature)) {
+            out.putVarint(part.remaining()).putBytes(part);
+        }
+        return ByteBuffer.wrap(out.toBytes());
+    }
+
+    /** Returns the content's fields. @throws MalformedException unless that very key signed them for this purpose */
+    <T> T open(Purpose purpose, NodeId signer, Function<ByteCursor, T> fields) {
+        if (!NodeId.ofPublicKey(Frame.copy(publicKey)).equals(signer) || !verifies(purpose)) {
+            throw new MalformedException(
+                    "the " + purpose.name().toLowerCase(Locale.ROOT) + " is not signed by " + signer.toShortHex());
+        }
+        try {
+            return fields.apply(new ByteCursor(content));
+        } catch (IllegalArgumentException outOfBounds) {
+            throw new MalformedException(String.valueOf(outOfBounds.getMessage()), outOfBounds);
+        }
+    }
+
+    private boolean verifies(Purpose purpose) {
+        try {
+            var verifier = Signature.getInstance("SHA256withECDSA");
+            verifier.initVerify(
+                    KeyFactory.getInstance("EC").generatePublic(new X509EncodedKeySpec(Frame.copy(publicKey))));
+            verifier.update(purpose.before(content));
+            return verifier.verify(Frame.copy(signature));
+        } catch (GeneralSecurityException notAKeyOrSignature) {
+            return false;
+        }
+    }
+}

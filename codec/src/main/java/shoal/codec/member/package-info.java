@@ -1,0 +1,5 @@
+/** Who belongs to a swarm: invitation codes, signed memberships, and the owner's roster. docs/JOINING.md has the formats. */
+@NullMarked
+package shoal.codec.member;
+
+import org.jspecify.annotations.NullMarked;
