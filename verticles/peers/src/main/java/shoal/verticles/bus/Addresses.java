@@ -132,6 +132,12 @@ public final class Addresses {
     /** The guard answers whether the work was handed over. */
     public static final Ask<Local.Leave, Boolean> LEAVE = new Ask<>("local.leave");
 
+    /** What the machine's user asks of {@code up} or {@code join}, and the answer; both are JSON objects. */
+    public static final Ask<String, String> ORDER = new Ask<>("local.order");
+
+    /** Published when this node is told to load layers. */
+    public static final Topic<Command.LoadShard> LOADING = new Topic<>("local.loading");
+
     private Addresses() {}
 
     /** The coordinator publishes the tokens and the end of one generation here. */

@@ -24,7 +24,9 @@ import io.vertx.core.net.PemTrustOptions;
 import io.vertx.spi.cluster.hazelcast.HazelcastClusterManager;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.LibraryLoading;
@@ -49,11 +51,13 @@ public final class Cluster {
     private final Vertx vertx;
     private final HazelcastInstance hazelcast;
     private final Endpoint busAddress;
+    private final Set<NodeId> formerMembers = ConcurrentHashMap.newKeySet();
 
     private Cluster(Vertx vertx, HazelcastInstance hazelcast, Endpoint busAddress) {
         this.busAddress = busAddress;
         this.vertx = vertx;
         this.hazelcast = hazelcast;
+        onMemberLost(formerMembers::add);
     }
 
     /**
@@ -212,6 +216,14 @@ public final class Cluster {
                 .map(member -> new Endpoint(
                         member.getAddress().getHost(), member.getAddress().getPort()))
                 .toList();
+    }
+
+    /** Whether the node is a member, or was one: the bus then says at once that it is gone. */
+    public boolean knows(NodeId node) {
+        String id = node.toHex();
+        return formerMembers.contains(node)
+                || hazelcast.getCluster().getMembers().stream()
+                        .anyMatch(member -> id.equals(member.getAttribute(NODE)));
     }
 
     /** Tells which member is gone; called on a thread of Hazelcast's. */

@@ -10,16 +10,19 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
 
 /** The event bus as Shoal uses it: bounded JSON text between machines, records within one. */
 public final class CommandBus {
     /** What leaves the process by bus is small; prompts and token lists go by QUIC. */
-    public static final int MAX_ENVELOPE_BYTES = 64 * 1024;
+    public static final int MAX_ENVELOPE_BYTES = Frame.Envelope.MAX_BYTES;
 
     private static final int FAILED = 1;
 
     private final Vertx vertx;
+    private volatile @Nullable EnvelopeStreams streams;
 
     public CommandBus(Vertx vertx) {
         this.vertx = vertx;
@@ -33,9 +36,17 @@ public final class CommandBus {
 
     // ------------------------------------------------------------------------------------- between machines
 
-    /** Sends an envelope to a node; completes with the envelope that it answers. Fails if nobody answers in time. */
+    void carryBy(EnvelopeStreams carrier) {
+        streams = carrier;
+    }
+
+    /** Sends an envelope to a node, by QUIC where the bus does not reach it; completes with the envelope that it answers. Fails if nobody answers in time. */
     public Future<String> request(NodeId to, String envelope, Duration timeout) {
         requireSmall(envelope);
+        EnvelopeStreams carrier = streams;
+        if (carrier != null && carrier.carries(to)) {
+            return carrier.request(to, envelope, timeout);
+        }
         return vertx.eventBus()
                 .<String>request(Addresses.node(to), envelope, new DeliveryOptions().setSendTimeout(timeout.toMillis()))
                 .map(message -> {
@@ -62,6 +73,25 @@ public final class CommandBus {
     public void broadcast(String envelope) {
         requireSmall(envelope);
         vertx.eventBus().publish(Addresses.BROADCAST, envelope);
+        EnvelopeStreams carrier = streams;
+        if (carrier != null) {
+            carrier.broadcast(envelope);
+        }
+    }
+
+    /** Hands a request that came by QUIC to whoever answers this node's envelopes. The asker bounds the wait. */
+    Future<String> requestHere(NodeId self, String envelope) {
+        var options = new DeliveryOptions()
+                .setLocalOnly(true)
+                .setSendTimeout(Duration.ofDays(7).toMillis());
+        return vertx.eventBus()
+                .<String>request(Addresses.node(self), envelope, options)
+                .map(message -> message.body());
+    }
+
+    /** Hands a broadcast that came by QUIC to this process's listeners. */
+    void publishHere(String envelope) {
+        vertx.eventBus().publish(Addresses.BROADCAST, envelope, new DeliveryOptions().setLocalOnly(true));
     }
 
     /** Hears what is broadcast. */

@@ -30,7 +30,7 @@ public final class Blocking {
     }
 
     /** Closes a client. Nothing is lost if that fails or is cut off. */
-    static void close(QuicEndpoint endpoint, Vertx vertx) {
+    public static void close(QuicEndpoint endpoint, Vertx vertx) {
         close(endpoint, vertx, CLOSE_TIMEOUT);
     }
 

@@ -64,7 +64,8 @@ public record Profile(
             int port,
             int busPort,
             @Nullable String secretFile,
-            int drainSeconds) {}
+            int drainSeconds,
+            boolean eventBus) {}
 
     public record Store(
             String directory,

@@ -66,7 +66,7 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
-    DhtVerticle(
+    public DhtVerticle(
             Peers endpoint,
             CommandBus bus,
             List<Endpoint> bootstrap,
@@ -171,6 +171,7 @@ public final class DhtVerticle extends VerticleBase {
                 }
             }
             case Dht.ProvidersFound(long id, Hash256 key, List<SignedRecord> records) -> {
+                records.forEach(record -> endpoint.introduce(record.record().provider()));
                 Query query = queries.get(id);
                 if (query != null) {
                     records.forEach(record ->

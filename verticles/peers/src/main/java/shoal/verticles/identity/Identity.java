@@ -40,6 +40,7 @@ import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.Signer;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 import shoal.verticles.config.TextFile;
@@ -48,7 +49,7 @@ import shoal.verticles.config.TextFile;
  * A P-256 key pair and its self-signed certificate. (Ed25519 certificates fail in the QUIC library's handshake.) Kept as PEM in
  * one file that only its owner may read; lost with it is the node's id, nothing else.
  */
-public final class Identity {
+public final class Identity implements Signer {
     private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
 
     /**
@@ -215,11 +216,21 @@ public final class Identity {
 
     /** Signs a record of this node (SHA-256, ECDSA). */
     public SignedRecord sign(ProviderRecord record) {
+        return new SignedRecord(record, publicKey(), sign(record.toBytes()));
+    }
+
+    @Override
+    public byte[] publicKey() {
+        return certificate.getPublicKey().getEncoded();
+    }
+
+    @Override
+    public byte[] sign(byte[] message) {
         try {
             var signer = Signature.getInstance("SHA256withECDSA");
             signer.initSign(privateKey);
-            signer.update(record.toBytes());
-            return new SignedRecord(record, certificate.getPublicKey().getEncoded(), signer.sign());
+            signer.update(message);
+            return signer.sign();
         } catch (GeneralSecurityException failure) {
             throw new IllegalStateException("the key does not sign", failure);
         }

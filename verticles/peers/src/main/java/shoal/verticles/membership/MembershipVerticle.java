@@ -1,0 +1,212 @@
+package shoal.verticles.membership;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.eventbus.ReplyException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Member;
+import shoal.codec.member.NotAdmittedException;
+import shoal.codec.member.Roster;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Keeps one role's connections in step with the roster. Members exchange rosters when they connect and after each change, so a removal
+ * spreads without the owner; each node also calls on the owner and the standby at intervals. One event loop.
+ */
+public final class MembershipVerticle extends VerticleBase {
+    /** What a member tells the owner when it goes. */
+    public static final Frame.Order LEAVING = new Frame.Order("{\"order\":\"leave\"}");
+
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
+    private static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    /** A removed member has so long to hear the news before its connections are closed. */
+    private static final Duration FAREWELL = Duration.ofMillis(500);
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final SwarmBook book;
+    private final Endpoint here;
+    private final Set<NodeId> calling = new HashSet<>();
+    private Runnable stopListening = () -> {};
+
+    /** @param here where the other roles of this process reach this one */
+    public MembershipVerticle(Peers peers, CommandBus bus, SwarmBook book, Endpoint here) {
+        this.peers = peers;
+        this.bus = bus;
+        this.book = book;
+        this.here = here;
+    }
+
+    @Override
+    public Future<?> start() {
+        peers.onStream(StreamKind.MEMBERS, stream -> stream.onFrame(frame -> answer(stream, frame)));
+        peers.onPeer(peer -> {
+            if (peer.welcome() != null) {
+                exchange(peer);
+            }
+        });
+        stopListening = book.onChange(() -> context.runOnContext(_ -> changed()));
+        // The roles of one process meet on loopback, so that they stay together when the machine loses its network.
+        List<Future<PeerConnection>> siblings =
+                book.roles().values().stream().map(peers::connect).toList();
+        book.roles().put(peers.nodeId(), new Contact(peers.nodeId(), List.of(here)));
+        introduce();
+        return Future.join(siblings).otherwiseEmpty().onComplete(_ -> {
+            call();
+            vertx.setPeriodic(CALL_INTERVAL.toMillis(), _ -> call());
+            if (isOwnersKey()) { // Members may know an address that this machine no longer has.
+                book.roster().members().stream().skip(1).forEach(member -> peers.connect(member.id()));
+            }
+        });
+    }
+
+    @Override
+    public Future<?> stop() {
+        stopListening.run();
+        book.roles().remove(peers.nodeId());
+        return Future.succeededFuture();
+    }
+
+    private boolean isOwnersKey() {
+        return peers.nodeId().equals(book.owner());
+    }
+
+    private void introduce() {
+        Roster roster = book.roster();
+        roster.members().forEach(member -> introduce(member.id(), member.addresses()));
+        introduce(book.owner(), roster.charter().addresses());
+        book.roles().values().forEach(peers::introduce);
+    }
+
+    private void introduce(NodeId id, List<Endpoint> addresses) {
+        if (!addresses.isEmpty()) {
+            peers.introduce(new Contact(id, addresses));
+        }
+    }
+
+    private void changed() {
+        introduce();
+        peers.connected()
+                .compose(all -> Future.join(all.stream().map(this::exchange).toList()))
+                .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)
+                .onComplete(_ -> peers.readmit());
+    }
+
+    private void call() {
+        if (peers.nodeId().equals(book.machine()) && !book.isOwner()) {
+            call(book.owner());
+            book.roster()
+                    .standby()
+                    .map(Member::id)
+                    .filter(id -> !id.equals(book.machine()))
+                    .ifPresent(this::call);
+        }
+    }
+
+    private void call(NodeId id) {
+        if (calling.add(id)) {
+            peers.connect(id)
+                    .compose(
+                            this::exchange,
+                            failure -> id.equals(book.owner()) ? askWhetherRemoved() : Future.failedFuture(failure))
+                    .onComplete(_ -> calling.remove(id));
+        }
+    }
+
+    /** Anybody at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
+    private Future<Void> askWhetherRemoved() {
+        return peers.connectAsGuest(
+                        Frame.copy(InvitationCode.prefixOf(book.owner())),
+                        book.roster().charter().addresses())
+                .compose(owner -> owner.ask(StreamKind.MEMBERS, book.news(), ASK_TIMEOUT)
+                        .onComplete(_ -> owner.close())
+                        .transform(answer -> owner.id().equals(book.owner())
+                                        && answer.cause() instanceof PeerRefusedException refused
+                                        && refused.code() == ErrorCode.NOT_ALLOWED
+                                ? vertx.executeBlocking(() -> {
+                                    book.end();
+                                    return null;
+                                })
+                                : Future.succeededFuture()));
+    }
+
+    private Future<Void> exchange(PeerConnection peer) {
+        if (!peer.has(Feature.MEMBERS) || book.roles().containsKey(peer.id())) {
+            return Future.succeededFuture();
+        }
+        return peer.ask(StreamKind.MEMBERS, book.news(), ASK_TIMEOUT)
+                .compose(answer -> vertx.<Void>executeBlocking(
+                        () -> {
+                            book.consider((Frame.RosterNews) answer, peer.right());
+                            return null;
+                        },
+                        false))
+                .onFailure(failure -> LOG.debug("no roster from {}: {}", peer, failure.getMessage()));
+    }
+
+    private void answer(FrameStream stream, Frame question) {
+        PeerConnection peer = stream.peer();
+        Future<? extends Frame> answer =
+                question instanceof Frame.Order(String json) && peer.id().equals(peers.nodeId())
+                        ? bus.ask(Addresses.ORDER, json).map(Frame.Order::new)
+                        : vertx.executeBlocking(() -> answerStranger(peer, question), false);
+        answer.onSuccess(frame -> stream.send(frame).onSuccess(_ -> stream.end()))
+                .onFailure(failure -> stream.refuse(code(failure), String.valueOf(failure.getMessage())));
+    }
+
+    private Frame answerStranger(PeerConnection peer, Frame question) throws IOException {
+        switch (question) {
+            case Frame.Redeem wish
+            when isOwnersKey() -> {
+                return new SwarmOwner(book).admit(wish, peer.id());
+            }
+            case Frame.RosterNews news
+            when peer.right() != Right.GUEST -> {
+                book.consider(news, peer.right());
+                return book.news();
+            }
+            case Frame.Order order
+            when isOwnersKey() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {
+                new SwarmOwner(book).letGo(peer.id());
+                return new Frame.Order("{}");
+            }
+            default ->
+                throw new PeerRefusedException(
+                        ErrorCode.NOT_ALLOWED, question.type() + " is not taken from this machine.");
+        }
+    }
+
+    private static ErrorCode code(Throwable failure) {
+        return switch (failure) {
+            case PeerRefusedException refused -> refused.code();
+            case NotAdmittedException _ -> ErrorCode.NOT_ALLOWED;
+            case MalformedException _ -> ErrorCode.MALFORMED;
+            case ReplyException _ -> ErrorCode.NOT_READY;
+            default -> ErrorCode.INTERNAL;
+        };
+    }
+}

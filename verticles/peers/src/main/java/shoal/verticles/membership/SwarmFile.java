@@ -1,0 +1,105 @@
+package shoal.verticles.membership;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Invitation;
+import shoal.codec.member.Ledger;
+import shoal.codec.member.Signed;
+import shoal.codec.wire.Frame;
+import shoal.verticles.config.TextFile;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * What a store remembers of its swarm, in {@code swarm.json}. It holds signed records and hashes of tickets, and nothing that lets
+ * anybody in without the keys beside it.
+ *
+ * @param ledger empty but on the owner's machine
+ */
+record SwarmFile(NodeId owner, Signed membership, Signed roster, Ledger ledger) {
+    private static final int FORMAT = 1;
+    private static final long MAX_BYTES = 32 << 20;
+
+    static Path in(Path store) {
+        return store.resolve("swarm.json");
+    }
+
+    /** @throws MalformedException if it is damaged */
+    static SwarmFile read(Path store) throws IOException {
+        Path file = in(store);
+        if (Files.size(file) > MAX_BYTES) {
+            throw new MalformedException("it has more than " + MAX_BYTES + " bytes");
+        }
+        try {
+            JsonNode json = JsonMapper.shared().readTree(TextFile.read(file));
+            if (json.path("format").asInt(0) > FORMAT) {
+                throw new IOException(file + " was written by a newer Shoal. Update Shoal on this machine.");
+            }
+            NodeId owner = NodeId.parse(json.path("owner").asString(""));
+            var entries = new ArrayList<Ledger.Entry>();
+            for (JsonNode entry : json.path("invitations")) {
+                Signed signed = signed(entry.path("signed"));
+                List<NodeId> usedBy = entry.path("used_by")
+                        .valueStream()
+                        .map(id -> NodeId.parse(id.asString("")))
+                        .toList();
+                entries.add(new Ledger.Entry(
+                        signed,
+                        Invitation.open(signed, owner),
+                        usedBy,
+                        entry.path("withdrawn").asBoolean(false)));
+            }
+            return new SwarmFile(
+                    owner, signed(json.path("membership")), signed(json.path("roster")), new Ledger(entries));
+        } catch (JacksonException | IllegalArgumentException damaged) {
+            throw new MalformedException("it is not the JSON that Shoal wrote", damaged);
+        }
+    }
+
+    /** Replaces the file at once and waits for the disk, so that no crash undoes a removal. */
+    void write(Path store) throws IOException {
+        ObjectNode json = JsonMapper.shared()
+                .createObjectNode()
+                .put("format", FORMAT)
+                .put("owner", owner.toHex())
+                .put("membership", text(membership))
+                .put("roster", text(roster));
+        ArrayNode invitations = json.putArray("invitations");
+        for (Ledger.Entry entry : ledger.entries()) {
+            ArrayNode usedBy = invitations
+                    .addObject()
+                    .put("signed", text(entry.signed()))
+                    .put("withdrawn", entry.withdrawn())
+                    .putArray("used_by");
+            entry.usedBy().forEach(id -> usedBy.add(id.toHex()));
+        }
+        Path temporary = store.resolve("swarm.json.tmp");
+        Files.writeString(
+                temporary,
+                json.toPrettyString() + "\n",
+                StandardOpenOption.CREATE,
+                StandardOpenOption.TRUNCATE_EXISTING,
+                StandardOpenOption.SYNC);
+        Files.move(temporary, in(store), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    }
+
+    private static Signed signed(JsonNode base64) {
+        return Signed.parse(ByteBuffer.wrap(Base64.getDecoder().decode(base64.asString(""))));
+    }
+
+    private static String text(Signed signed) {
+        return Base64.getEncoder().encodeToString(Frame.copy(signed.toBytes()));
+    }
+}

@@ -1,0 +1,5 @@
+/** A machine's place in a swarm with invitations: who is let in, the roster on disk and between members, and the owner's decisions. */
+@NullMarked
+package shoal.verticles.membership;
+
+import org.jspecify.annotations.NullMarked;

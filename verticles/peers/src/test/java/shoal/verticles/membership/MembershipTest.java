@@ -1,0 +1,250 @@
+package shoal.verticles.membership;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.vertx.core.Vertx;
+import io.vertx.junit5.VertxExtension;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.quic.QuicEndpoint;
+
+/** Machines with real keys, stores and connections, and only the verticle that keeps the roster. */
+@ExtendWith(VertxExtension.class)
+@Timeout(120)
+final class MembershipTest {
+    private static final Duration BOUND = Duration.ofSeconds(30);
+    private static final Charter CHARTER =
+            new Charter("kitchen", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1);
+
+    @TempDir
+    private Path directory;
+
+    private Vertx vertx;
+    private CommandBus bus;
+    private Machine owner;
+
+    private record Machine(SwarmBook book, QuicEndpoint peers) {
+        void await(Predicate<SwarmBook> wanted) throws InterruptedException {
+            var changes = new Semaphore(0);
+            book.onChange(changes::release);
+            while (!wanted.test(book)) {
+                changes.acquire();
+            }
+        }
+
+        Frame ask(Machine other, StreamKind kind, Frame question) {
+            return peers.connect(other.peers.contact())
+                    .compose(peer -> peer.ask(kind, question, BOUND))
+                    .await();
+        }
+    }
+
+    @BeforeEach
+    void found(Vertx given) throws IOException {
+        vertx = given;
+        bus = CommandBus.install(vertx);
+        owner = startOwner(SwarmBook.found(directory.resolve("owner"), CHARTER, "kitchen"));
+    }
+
+    private Machine startOwner(SwarmBook book) throws IOException {
+        Machine started = start(book, book.ownerKey());
+        new SwarmOwner(book).amend(charter -> charter.withAddresses(started.peers.advertised()));
+        return started;
+    }
+
+    private QuicEndpoint open(Identity key, Admission admission) {
+        return QuicEndpoint.open(
+                        vertx,
+                        key,
+                        new QuicEndpoint.Settings(
+                                new Endpoint("127.0.0.1", 0),
+                                List.of(),
+                                Role.NODE,
+                                "shoal",
+                                null,
+                                "test",
+                                QuicEndpoint.PROTOCOL,
+                                admission))
+                .await();
+    }
+
+    private Machine start(SwarmBook book, Identity key) {
+        QuicEndpoint peers = open(key, book.admission(key.nodeId()));
+        for (StreamKind kind : List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL)) {
+            peers.onStream(kind, stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.BUSY, "it got through")));
+        }
+        vertx.deployVerticle(new MembershipVerticle(peers, bus, book, peers.bound()))
+                .await();
+        return new Machine(book, peers);
+    }
+
+    private SwarmBook admit(String name, Right right) throws IOException {
+        Path store = directory.resolve(name);
+        QuicEndpoint guest = open(SwarmBook.machineKey(store), null);
+        var wish = new Frame.Redeem(
+                new SwarmOwner(owner.book).invite(right, BOUND, 1).ticket(), name, 0, false, List.of());
+        Frame answer = guest.connectAsGuest(owner.peers.bound())
+                .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
+                .await();
+        guest.close().await();
+        return SwarmBook.admitted(store, owner.book.owner(), (Frame.Admitted) answer);
+    }
+
+    private Machine start(String name) throws IOException {
+        Path store = directory.resolve(name);
+        return start(SwarmBook.open(store).orElseThrow(), SwarmBook.machineKey(store));
+    }
+
+    private Machine join(String name, Right right) throws IOException {
+        admit(name, right);
+        return start(name);
+    }
+
+    private static ErrorCode answer(Machine from, Machine to, StreamKind kind) {
+        return assertThrows(
+                        PeerRefusedException.class, () -> from.ask(to, kind, new Frame.Refused(ErrorCode.INTERNAL, "")))
+                .code();
+    }
+
+    @Test
+    void aRightOpensItsStreamsAndNoOthers() throws IOException {
+        List<StreamKind> kinds = List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL);
+        int allowed = 0;
+        for (Right right : List.of(Right.FILES, Right.ASK, Right.COMPUTE)) {
+            Machine member = join(right.text(), right);
+            allowed++;
+            for (StreamKind kind : kinds) {
+                assertEquals(
+                        kinds.indexOf(kind) < allowed ? ErrorCode.BUSY : ErrorCode.NOT_ALLOWED,
+                        answer(member, owner, kind),
+                        right + " " + kind);
+            }
+            assertEquals(ErrorCode.NOT_ALLOWED, answer(owner, member, StreamKind.DOOR), "no prompt goes to " + right);
+            assertEquals(
+                    right == Right.COMPUTE ? ErrorCode.BUSY : ErrorCode.NOT_ALLOWED,
+                    answer(owner, member, StreamKind.STAGE));
+            assertThrows(
+                    PeerRefusedException.class,
+                    () -> member.ask(owner, StreamKind.MEMBERS, new Frame.Order("{\"order\":\"invite\"}")));
+        }
+    }
+
+    @Test
+    void aRemovalSpreadsWithoutTheOwner() throws Exception {
+        Machine attic = join("attic", Right.COMPUTE);
+        admit("cellar", Right.COMPUTE);
+        admit("porch", Right.COMPUTE);
+        attic.ask(owner, StreamKind.MEMBERS, attic.book.news());
+        new SwarmOwner(owner.book).remove("porch");
+        attic.await(book -> !book.roster().removed().isEmpty());
+        owner.peers.close().await();
+
+        Machine cellar = start("cellar");
+        Machine porch = start("porch");
+        var closed = new CompletableFuture<NodeId>();
+        cellar.peers.onPeerLost(peer -> closed.complete(peer.id()));
+        assertEquals(ErrorCode.BUSY, answer(porch, cellar, StreamKind.DHT), "the cellar has not heard of it yet");
+        cellar.peers.connect(attic.peers.contact()).await();
+        assertEquals(porch.book.machine(), closed.get());
+        assertEquals(ErrorCode.NOT_ALLOWED, answer(porch, attic, StreamKind.DHT));
+        assertEquals(
+                cellar.book.roster(),
+                SwarmBook.open(directory.resolve("cellar")).orElseThrow().roster());
+    }
+
+    @Test
+    void aMemberThatWasOffLearnsOfItsRemoval() throws Exception {
+        admit("attic", Right.ASK);
+        new SwarmOwner(owner.book).remove("attic");
+        start("attic").await(book -> book.right() == Right.GUEST);
+        assertEquals(Optional.empty(), SwarmBook.open(directory.resolve("attic")));
+    }
+
+    @Test
+    void anotherOwnersMemberIsRefused() throws IOException {
+        Machine foreign = startOwner(SwarmBook.found(directory.resolve("foreign"), CHARTER, "kitchen"));
+        String said = assertThrows(
+                        PeerRefusedException.class,
+                        () -> foreign.peers.connect(owner.peers.bound()).await())
+                .getMessage();
+        assertTrue(said.contains("another owner"), said);
+    }
+
+    @Test
+    void anOwnerFromABackupLearnsWhatItHadDecided() throws Exception {
+        admit("attic", Right.ASK);
+        Path file = SwarmFile.in(directory.resolve("owner"));
+        byte[] backup = Files.readAllBytes(file);
+        new SwarmOwner(owner.book).remove("attic");
+        Machine cellar = join("cellar", Right.ASK);
+        owner.peers.close().await();
+        Files.write(file, backup);
+        owner = startOwner(SwarmBook.open(directory.resolve("owner")).orElseThrow());
+        owner.peers.connect(cellar.peers.contact()).await();
+        owner.await(book ->
+                book.roster().members().stream().map(Member::name).toList().equals(List.of("kitchen", "cellar")));
+    }
+
+    @Test
+    void aWrongClockFollowsTheOwners() throws IOException {
+        SwarmBook attic = admit("attic", Right.ASK);
+        var news = new Frame.RosterNews(owner.book.news().signed(), 86_400);
+        attic.consider(news, Right.COMPUTE);
+        assertNotEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
+        attic.consider(news, Right.COORDINATE);
+        assertEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
+    }
+
+    @Test
+    void theStoreHoldsNoTicketAndSaysWhenItIsDamaged() throws IOException {
+        Path store = directory.resolve("owner");
+        byte[] ticket = Frame.copy(
+                new SwarmOwner(owner.book).invite(Right.ASK, BOUND, 1).ticket());
+        byte[] kept = Frame.copy(
+                SwarmFile.read(store).ledger().entries().getFirst().signed().toBytes());
+        assertFalse(HexFormat.of().formatHex(kept).contains(HexFormat.of().formatHex(ticket)));
+
+        String text = Files.readString(SwarmFile.in(store));
+        Files.writeString(SwarmFile.in(store), "\uFEFF" + text.replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
+        assertEquals(owner.book.roster(), SwarmBook.open(store).orElseThrow().roster());
+        for (String damaged :
+                List.of("", "[]", text.substring(0, 99), text.replace("\"roster\" : \"", "\"roster\" : \"AAAA"))) {
+            Files.writeString(SwarmFile.in(store), damaged);
+            String said =
+                    assertThrows(IOException.class, () -> SwarmBook.open(store)).getMessage();
+            assertTrue(said.contains("swarm.json cannot be used") && said.contains("Restore it"), said);
+        }
+    }
+}
