@@ -69,6 +69,7 @@ class HouseTest {
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
         may("codec.dht", "codec.base", "codec.wire");
+        may("codec.member", "codec.base", "codec.wire");
         may("codec.relay", "codec.base");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
@@ -274,7 +275,28 @@ class HouseTest {
                 "codec.base",
                 "codec.metainfo",
                 "codec.wire");
-        may("verticles.launcher", "bridge.hash");
+        may("verticles.launcher", "bridge.hash", "bridge.library", "verticles.membership");
+        may("verticles.membership", "verticles.bus", "verticles.config", "verticles.identity", "verticles.peer");
+        may("verticles.membership", "codec.base", "codec.member", "codec.wire");
+        may("verticles.identity", "codec.member");
+        may("verticles.bus", "verticles.peer");
+        may("verticles.api", "codec.command");
+        may(
+                "verticles.swarm",
+                "verticles.launcher",
+                "verticles.membership",
+                "verticles.api.routing",
+                "verticles.client");
+        may(
+                "verticles.swarm",
+                "verticles.bus",
+                "verticles.config",
+                "verticles.identity",
+                "verticles.peer",
+                "verticles.quic");
+        may("verticles.swarm", "bridge.vision", "codec.base", "codec.command", "codec.member", "codec.wire");
+        may("verticles.cli.swarm", "verticles.membership", "verticles.swarm", "codec.command", "codec.member");
+        may("verticles.cli.common", "codec.member");
         may(
                 "verticles.client",
                 "verticles.identity",

@@ -28,6 +28,7 @@ const settings = [
   "api.keyFile=key",
   `api.origins=http://localhost:${otherPort}/`,
   "cluster.name=page",
+  "quic.host=127.0.0.1",
   "quic.port=0",
   "coordinator.nodes=2",
   "coordinator.warmUpSeconds=0",

@@ -6,7 +6,8 @@ import { events } from "./api.js";
  * @typedef {[first: number, last: number]} Layers
  * @typedef {{size: number, quantization: string}} Meta
  * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Model
- * @typedef {{id: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number}} Machine
+ * @typedef {{id: string, name: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number}} Machine
+ * @typedef {{from: string, to: string, way?: string, why?: string}} Link
  * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number}} Stage
  * @typedef {{node: string, verified_bytes: number, size: number, seconds_left: ?number, sources: Record<string, number>}} Transfer
  * @typedef {{message: string, remedy: string}} Problem
@@ -20,7 +21,7 @@ import { events } from "./api.js";
  * @property {Model[]} models
  * @property {Machine[]} nodes
  * @property {Stage[]} stages
- * @property {{from: string, to: string}[]} links
+ * @property {Link[]} links
  * @property {Transfer[]} transfers
  * @property {?Problem} problem
  */

@@ -47,17 +47,21 @@ export function showSwarm(swarm) {
  * @param {Machine} machine
  * @param {Swarm} swarm
  */
-function card({ id, role, state, layers, host, cores, kernels }, swarm) {
+function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
   const made = element(
     "li",
     { class: "machine", "data-state": state, "data-hue": hue(id) },
     element("b", { class: "dot" }, role),
     " ",
-    element("code", { title: host }, id.slice(0, 8)),
+    element("code", { title: `${id.slice(0, 8)} at ${host}` }, name || id.slice(0, 8)),
     " ",
     element("span", { class: "state" }, state),
   );
-  if (role !== "node" || state === "lost") return made;
+  if (state === "lost") return made;
+  if (role !== "node") {
+    made.append(...ways(id, swarm));
+    return made;
+  }
   const stages = swarm.stages.filter(({ node }) => node === id);
   const ranges = stages.length ? stages.map((stage) => stage.layers) : layers;
   const busy = Math.min(
@@ -80,9 +84,24 @@ function card({ id, role, state, layers, host, cores, kernels }, swarm) {
       ),
     ),
   );
+  made.append(...ways(id, swarm));
   const transfers = swarm.transfers.filter(({ node }) => node === id);
   if (transfers.length) made.append(progress(transfers));
   return made;
+}
+
+/**
+ * Tells how a machine reaches the next one on a token's path. Roles of one machine need no such line.
+ *
+ * @param {string} id
+ * @param {Swarm} swarm
+ */
+function ways(id, { links, nodes }) {
+  /** @param {string} node */
+  const name = (node) => nodes.find((each) => each.id === node)?.name || node.slice(0, 8);
+  return links
+    .filter(({ from, to, way }) => from === id && way && name(from) !== name(to))
+    .map(({ to, way, why }) => element("small", { class: "way" }, dotted(`to ${name(to)}: ${way}`, why ?? "")));
 }
 
 /** @param {Transfer[]} transfers of one node */

@@ -30,12 +30,13 @@ import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.SwarmFeed;
 import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.Doors;
+import shoal.verticles.api.routing.Gateway;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
 
-/** The coordinator's HTTP server: it mounts each vendor's routes behind the checks of who may ask. */
+/** The HTTP server of a coordinator, or a member's gateway to one: it mounts each vendor's routes behind the checks of who may ask. */
 public final class ApiVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ApiVerticle.class);
 
@@ -45,6 +46,7 @@ public final class ApiVerticle extends VerticleBase {
     private final Profile.Api settings;
     private final @Nullable String key;
     private final Duration keepAlive;
+    private boolean isGateway;
     private int port;
 
     /** @param key that clients must send, or null if anybody who reaches the port may ask */
@@ -61,6 +63,13 @@ public final class ApiVerticle extends VerticleBase {
         this.keepAlive = keepAlive;
     }
 
+    /** A server for a process without a coordinator. It forwards every request to one. */
+    public static ApiVerticle gateway(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
+        var server = new ApiVerticle(endpoint, bus, profile, key);
+        server.isGateway = true;
+        return server;
+    }
+
     @Override
     public Future<?> start() {
         var inner = new DoorServer(vertx, endpoint, profile, key, () -> port);
@@ -70,7 +79,9 @@ public final class ApiVerticle extends VerticleBase {
                 .listen()
                 .onSuccess(server -> {
                     port = server.actualPort();
-                    inner.start();
+                    if (!isGateway) {
+                        inner.start();
+                    }
                     LOG.info("answers programs at {}", baseUrl());
                 })
                 .recover(failure -> Future.failedFuture(new IllegalStateException("TCP " + settings.host() + ":"
@@ -88,7 +99,8 @@ public final class ApiVerticle extends VerticleBase {
         var metrics = new ApiMetrics();
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
-        var models = new ModelRouter(bus, bodies, metrics, new Doors(vertx, endpoint, bus, profile), inner);
+        var doors = new Doors(vertx, endpoint, bus, profile);
+        var models = new ModelRouter(bus, bodies, metrics, doors, inner);
         var generator = new Generator(vertx, bus, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics);
 
@@ -105,6 +117,10 @@ public final class ApiVerticle extends VerticleBase {
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
         new EmbeddingRoutes(bus, models, bodies, metrics).mount(router);
+        if (isGateway) {
+            new Gateway(bus, doors).start();
+            status.forward(router);
+        }
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
         router.route().handler(unknown(router));

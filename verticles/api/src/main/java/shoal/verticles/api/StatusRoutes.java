@@ -1,7 +1,9 @@
 package shoal.verticles.api;
 
+import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
@@ -18,6 +20,17 @@ record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMe
         router.get("/v1/shoal/plan").handler(this::plan);
         router.post("/v1/shoal/proof").handler(this::proof);
         router.get("/metrics").handler(this::metrics);
+    }
+
+    /** Lets a coordinator answer what only it knows. */
+    void forward(Router router) {
+        router.routeWithRegex("/v1/shoal/(nodes|plan|proof)")
+                .handler(request -> models.forwardToAny(request)
+                        .compose(answered -> answered
+                                ? Future.succeededFuture()
+                                : models.swarm()
+                                        .compose(state -> Future.failedFuture(ApiException.notReady(state.trouble()))))
+                        .onFailure(request::fail));
     }
 
     private void nodes(RoutingContext request) {

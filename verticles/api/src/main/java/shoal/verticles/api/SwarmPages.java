@@ -57,7 +57,15 @@ final class SwarmPages {
             } else {
                 entry.put("epoch", node.epoch().number());
             }
-            entry.put("state", node.state()).put("kernels", node.kernels());
+            entry.put("state", node.state()).put("kernels", node.kernels()).put("name", node.name());
+            ArrayNode stages = entry.putArray("stages");
+            node.stages().forEach(range -> stages.add(layers(range)));
+            ArrayNode ways = entry.putArray("ways");
+            node.links()
+                    .forEach(link -> ways.addObject()
+                            .put("to", link.to().toHex())
+                            .put("way", link.way())
+                            .put("why", link.why()));
         }
         return all;
     }

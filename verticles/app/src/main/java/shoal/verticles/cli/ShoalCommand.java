@@ -30,11 +30,16 @@ import shoal.verticles.cli.model.QuantizeCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
+import shoal.verticles.cli.swarm.InviteCommand;
 import shoal.verticles.cli.swarm.JoinCommand;
+import shoal.verticles.cli.swarm.LeaveCommand;
+import shoal.verticles.cli.swarm.MembersCommand;
 import shoal.verticles.cli.swarm.PlanCommand;
 import shoal.verticles.cli.swarm.RehearseRolesCommand;
+import shoal.verticles.cli.swarm.RemoveCommand;
 import shoal.verticles.cli.swarm.RestCommand;
 import shoal.verticles.cli.swarm.RoleCommand;
+import shoal.verticles.cli.swarm.StatusCommand;
 import shoal.verticles.cli.swarm.UpCommand;
 import shoal.verticles.cli.swarm.VerifyCommand;
 
@@ -48,6 +53,12 @@ final class ShoalCommand implements Runnable {
     /** By the names that stand in their annotations; in the order in which they are listed. */
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
             entry("up", UpCommand.class),
+            entry("join", JoinCommand.class),
+            entry("status", StatusCommand.class),
+            entry("invite", InviteCommand.class),
+            entry("members", MembersCommand.class),
+            entry("remove", RemoveCommand.class),
+            entry("leave", LeaveCommand.class),
             entry("demo", DemoCommand.class),
             entry("rendezvous", RoleCommand.Rendezvous.class),
             entry("node", RoleCommand.Node.class),
@@ -56,7 +67,6 @@ final class ShoalCommand implements Runnable {
             entry("chat", ChatCommand.class),
             entry("apply-template", ApplyTemplateCommand.class),
             entry("split", SplitCommand.class),
-            entry("join", JoinCommand.class),
             entry("tokenize", TokenizeCommand.class),
             entry("logits", LogitsCommand.class),
             entry("inspect", InspectCommand.class),

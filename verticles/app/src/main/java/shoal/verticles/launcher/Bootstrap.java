@@ -11,6 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
@@ -33,7 +34,7 @@ final class Bootstrap {
     /**
      * Blocks until a bootstrap has said welcome.
      *
-     * @return what it said; its bus members are not empty
+     * @return what it said; without bus members, it takes commands by QUIC alone
      * @throws IllegalStateException with cause and remedy when time is up or this machine is refused
      */
     static Frame.Welcome awaitWelcome(
@@ -51,7 +52,7 @@ final class Bootstrap {
                     try {
                         PeerConnection peer = await(endpoint.connect(target));
                         Frame.Welcome welcome = peer.welcome();
-                        if (welcome != null && !welcome.busMembers().isEmpty()) {
+                        if (welcome != null && (!welcome.busMembers().isEmpty() || peer.has(Feature.COMMANDS))) {
                             await(endpoint.close());
                             return welcome;
                         }

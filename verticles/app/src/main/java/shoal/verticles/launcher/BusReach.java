@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
@@ -26,7 +27,8 @@ import shoal.verticles.peer.Peers;
 
 /**
  * Finds an event bus that cannot be reached. Its machine joins all the same, by connections that it opens itself, and then hears no
- * command. So members ask each other over QUIC to dial back, and both sides warn. One event loop.
+ * command. So members ask each other over QUIC to dial back. If that fails they send envelopes by QUIC, or warn where one of
+ * them is too old for that. One event loop.
  */
 final class BusReach extends VerticleBase {
     static final Duration DIAL_TIMEOUT = Duration.ofSeconds(4);
@@ -37,12 +39,23 @@ final class BusReach extends VerticleBase {
     private final Profile.Cluster cluster;
     private final Role role;
     private final Endpoint bus;
+    private final Predicate<PeerConnection> bypass;
     private final Consumer<String> warnings;
     private final Set<NodeId> asked = new HashSet<>();
     private final Map<NodeId, Endpoint> warnedOf = new HashMap<>();
 
-    /** @param bus where others should reach this process's bus */
-    BusReach(Peers endpoint, Profile.Cluster cluster, Role role, Endpoint bus, Consumer<String> warnings) {
+    /**
+     * @param bus where others should reach this process's bus
+     * @param bypass turns to QUIC for a peer, and tells whether it could
+     */
+    BusReach(
+            Peers endpoint,
+            Profile.Cluster cluster,
+            Role role,
+            Endpoint bus,
+            Predicate<PeerConnection> bypass,
+            Consumer<String> warnings) {
+        this.bypass = bypass;
         this.endpoint = endpoint;
         this.cluster = cluster;
         this.role = role;
@@ -69,7 +82,7 @@ final class BusReach extends VerticleBase {
         }
         askToDial(peer, bus)
                 .onSuccess(answer -> {
-                    if (!answer.failure().isEmpty()) {
+                    if (!answer.failure().isEmpty() && !bypass.test(peer)) {
                         warnOnce(
                                 endpoint.nodeId(),
                                 bus,
@@ -93,7 +106,7 @@ final class BusReach extends VerticleBase {
             return;
         }
         dial(vertx, address).onSuccess(failure -> {
-            if (!failure.isEmpty() && peer.role() != Role.CLIENT) {
+            if (!failure.isEmpty() && peer.role() != Role.CLIENT && !bypass.test(peer)) {
                 warnOnce(
                         peer.id(),
                         address,

@@ -14,8 +14,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.membership.SwarmBook;
 
 /** Runs several roles in this process, each with its shipped profile. The rendezvous comes first, and the others join it. */
 public final class LocalSwarm implements AutoCloseable {
@@ -25,10 +27,17 @@ public final class LocalSwarm implements AutoCloseable {
     private final String software;
     private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
     private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
+    private final @Nullable SwarmBook book;
     private @Nullable Endpoint bootstrap;
 
     /** @param directory gets one store for each role */
     public LocalSwarm(Path directory, String software) {
+        this(directory, software, null);
+    }
+
+    /** @param book of the swarm with invitations that the roles act in, or null */
+    public LocalSwarm(Path directory, String software, @Nullable SwarmBook book) {
+        this.book = book;
         this.directory = directory;
         this.software = software;
     }
@@ -41,6 +50,12 @@ public final class LocalSwarm implements AutoCloseable {
      */
     public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings)
             throws IOException, InterruptedException {
+        return start(role, name, settings, _ -> {});
+    }
+
+    /** As {@link #start(Role, String, Consumer)}, with a listener that gets the role's bus before anything happens on it. */
+    public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings, Consumer<CommandBus> listener)
+            throws IOException, InterruptedException {
         var reader = new ProfileReader()
                 .file(ShippedProfile.write(role.text(), Files.createDirectories(directory)))
                 .set("cluster.drainSeconds=0"); // All roles end together, so nobody is left to take work over.
@@ -52,7 +67,8 @@ public final class LocalSwarm implements AutoCloseable {
         }
         settings.accept(reader);
         Path store = directory.resolve(name);
-        var process = new RoleProcess(reader.storeDirectory(store).read(), role, software, false);
+        var process = new RoleProcess(reader.storeDirectory(store).read(), role, software, false, book);
+        process.beforeVerticles(listener);
         running.put(process, Thread.ofPlatform().name(name).start(() -> {
             try {
                 process.run(false);
@@ -77,9 +93,21 @@ public final class LocalSwarm implements AutoCloseable {
         return await(coordinator.served());
     }
 
-    /** Waits for as long as all roles run. */
-    public void awaitFailure() throws IOException, InterruptedException {
-        await(failed);
+    /** Ends one role, and waits for that. */
+    public void stop(RoleProcess process) throws InterruptedException {
+        process.end();
+        Objects.requireNonNull(running.remove(process)).join(END_BOUND);
+    }
+
+    public void onFailure(Runnable listener) {
+        failed.whenComplete((_, _) -> listener.run());
+    }
+
+    /** Throws the failure of a role, if one has failed. */
+    public void requireRunning() throws IOException, InterruptedException {
+        if (failed.isDone()) {
+            await(failed);
+        }
     }
 
     private <T> T await(CompletableFuture<T> event) throws IOException, InterruptedException {

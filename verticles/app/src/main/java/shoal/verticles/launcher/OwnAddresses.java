@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -89,6 +90,36 @@ public final class OwnAddresses {
                 ? advertised
                 : bind;
         return new Choice(bind, told, quic(bind, welcome));
+    }
+
+    /**
+     * Whether this process takes part in the clustered bus. It does not where the bootstrap has none, or where a router hides it
+     * and nobody has said that the router forwards ports.
+     */
+    boolean joinsBus(Frame.@Nullable Welcome welcome) throws IOException {
+        if (!profile.cluster().eventBus()) {
+            return false;
+        }
+        if (welcome == null || !welcome.introduction().has(Feature.COMMANDS)) {
+            return true;
+        }
+        boolean isArranged =
+                profile.cluster().host() != null || !profile.quic().advertise().isEmpty();
+        boolean isHidden = profile.cluster().secretFile() != null
+                && !network.isOwn(InetAddress.getByName(welcome.observed().host()));
+        return !welcome.busMembers().isEmpty() && (isArranged || !isHidden);
+    }
+
+    /** The addresses to tell others where there is no bus, with port 0 for the bound one. */
+    List<Endpoint> withoutBus(Frame.@Nullable Welcome welcome) throws IOException {
+        return quic(InetAddress.getLoopbackAddress(), welcome);
+    }
+
+    /** The address by which the machines of the local network most likely reach this one. */
+    public String local() throws IOException {
+        return profile.quic().isAnyAddress()
+                ? text(mainAddress())
+                : profile.quic().host();
     }
 
     private boolean isElsewhere(Frame.Welcome bootstrap) throws IOException {

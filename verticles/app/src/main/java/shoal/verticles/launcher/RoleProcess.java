@@ -10,43 +10,38 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Cluster;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.EnvelopeStreams;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
-import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.config.TextFile;
-import shoal.verticles.coordinator.CoordinatorVerticle;
-import shoal.verticles.dht.DhtVerticle;
-import shoal.verticles.fileserver.FileServerVerticle;
-import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
-import shoal.verticles.piecefetcher.PieceFetcherVerticle;
-import shoal.verticles.pieceserver.PieceServerVerticle;
-import shoal.verticles.projector.ProjectorVerticle;
-import shoal.verticles.push.PushVerticle;
+import shoal.verticles.membership.MembershipVerticle;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -57,7 +52,7 @@ import shoal.verticles.store.StoredFile;
 public final class RoleProcess {
     private static final Logger LOG = LoggerFactory.getLogger(RoleProcess.class);
     private static final Duration STEP = Duration.ofSeconds(60);
-    private static final int MIN_KEY_LENGTH = 16;
+
     private static final int TERMINATED = 143;
     private static final Duration DRAIN = Duration.ofSeconds(2);
 
@@ -65,20 +60,35 @@ public final class RoleProcess {
     private final Role role;
     private final String software;
     private final boolean events;
+    private final @Nullable SwarmBook book;
     private final CompletableFuture<Boolean> ready = new CompletableFuture<>();
     private final CountDownLatch end = new CountDownLatch(1);
     private final CompletableFuture<String> served = new CompletableFuture<>();
     private @Nullable ShardStore store;
     private @Nullable StageHost host;
-    private @Nullable QuicEndpoint endpoint;
+    private @Nullable Vertx vertx;
     private @Nullable Cluster cluster;
-    private @Nullable CommandBus bus;
+    private volatile @Nullable Running running;
+    private Consumer<CommandBus> beforeVerticles = _ -> {};
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
     private volatile @Nullable String api;
 
+    /** What further verticles of this process need. */
+    public record Running(QuicEndpoint peers, CommandBus bus, Profile profile) {
+        public void deploy(Deployable verticle) {
+            await(peers.vertx().deployVerticle(verticle));
+        }
+    }
+
     /** @param events whether to tell on standard output what happens, one JSON object a line */
     public RoleProcess(Profile profile, Role role, String software, boolean events) {
+        this(profile, role, software, events, null);
+    }
+
+    /** @param book of the swarm with invitations that the role acts in, or null */
+    RoleProcess(Profile profile, Role role, String software, boolean events, @Nullable SwarmBook book) {
+        this.book = book;
         this.profile = profile;
         this.role = role;
         this.software = software;
@@ -133,6 +143,15 @@ public final class RoleProcess {
         }
     }
 
+    public Running running() {
+        return Objects.requireNonNull(running, "the role does not run");
+    }
+
+    /** Lets somebody listen on the bus before the role's verticles start. Call it before {@link #run}. */
+    void beforeVerticles(Consumer<CommandBus> listener) {
+        beforeVerticles = listener;
+    }
+
     CompletableFuture<Boolean> ready() {
         return ready;
     }
@@ -176,47 +195,22 @@ public final class RoleProcess {
         ShardStore opened = ShardStore.open(directory, profile.store().shardsPath(), hashing.hasher());
         opened.limit(profile.store().quotaBytes());
         store = opened;
-        if (role == Role.NODE) {
+        if (role == Role.NODE && (book == null || book.right().includes(Right.COMPUTE))) {
             host = new StageHost(profile.compute(), directory);
             loadPinnedShard(opened, host);
         }
-        Frame.Welcome welcome = bootstrap.isEmpty()
-                ? null
-                : Bootstrap.awaitWelcome(
-                        bootstrap,
-                        Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
-                        identity,
-                        settings(secret, List.of()));
-        List<Endpoint> members = welcome == null ? List.of() : welcome.busMembers();
-        OwnAddresses.Choice own = addresses.choose(welcome);
-        warnIfNobodyCanJoin(own);
-        Cluster joined = await(Cluster.join(
-                new VertxOptions().setPreferNativeTransport(true),
-                new Cluster.Settings(
-                        identity.nodeId(),
-                        profile.cluster().name(),
-                        OwnAddresses.text(own.bind()),
-                        profile.cluster().port(),
-                        profile.cluster().busPort(),
-                        members,
-                        secret,
-                        OwnAddresses.text(own.told()))));
-        cluster = joined;
-        Vertx vertx = joined.vertx();
-        CommandBus bus = CommandBus.install(vertx);
-        this.bus = bus;
-        QuicEndpoint quic = await(QuicEndpoint.open(vertx, identity, settings(secret, own.quic())));
-        endpoint = quic;
-        await(RelayStart.start(quic, profile, role));
-        deploy(vertx, new BusReach(quic, profile.cluster(), role, joined.busAddress(), LOG::warn));
-        quic.tellBusMembers(joined::members);
-        if (!own.bind().isLoopbackAddress()) {
-            LOG.info(
-                    "others are told UDP {}, and TCP {} and {}",
-                    quic.advertised().getFirst(),
-                    joined.members().getFirst(),
-                    joined.busAddress());
-        }
+        // A member knows its swarm already, and must start while the owner's machine is off.
+        Frame.Welcome welcome =
+                bootstrap.isEmpty() || book != null && !profile.cluster().eventBus()
+                        ? null
+                        : Bootstrap.awaitWelcome(
+                                bootstrap,
+                                Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
+                                identity,
+                                settings(identity, secret, List.of()));
+        Running now = connect(identity, secret, addresses, welcome);
+        QuicEndpoint quic = now.peers();
+        CommandBus bus = now.bus();
         new RunningNote(ProcessHandle.current().pid(), role.text(), here(quic.bound()), secretPath()).write(directory);
         Events told = new Events(System.out);
         if (events) {
@@ -226,14 +220,21 @@ public final class RoleProcess {
             bus.tell(Addresses.MILESTONE, new Local.Reached(Milestone.STARTED_EMPTY, "starts without shard files"));
         }
         bus.listen(Addresses.SWARM_READY, news -> served.complete(news.model()));
-        joined.onMemberLost(node -> bus.tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
+
         bus.listen(Addresses.DEVICE_LOST, gone -> {
             LOG.error("{}; this node ends, others take over", gone.message());
             inHaste = true; // there is nothing that it could hand over
             lostDevice = gone.message();
             end.countDown();
         });
-        deploy(vertx, bus, quic, opened, bootstrap);
+        beforeVerticles.accept(bus);
+        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book);
+        verticles.all().forEach(now::deploy);
+        ApiVerticle server = verticles.api();
+        if (server != null) {
+            now.deploy(server);
+            api = server.baseUrl();
+        }
         LOG.info(
                 "{} {} of cluster '{}' listens on {} (QUIC)",
                 role.text(),
@@ -258,6 +259,71 @@ public final class RoleProcess {
         ready.complete(true);
     }
 
+    /** Joins the clustered bus if this process takes part in one, and opens QUIC. */
+    private Running connect(
+            Identity identity, @Nullable ClusterSecret secret, OwnAddresses addresses, Frame.@Nullable Welcome welcome)
+            throws IOException {
+        var options = new VertxOptions().setPreferNativeTransport(true);
+        OwnAddresses.Choice own = addresses.joinsBus(welcome) ? addresses.choose(welcome) : null;
+        Cluster joined = own == null ? null : join(options, identity, secret, own, welcome);
+        cluster = joined;
+        Vertx started = joined != null ? joined.vertx() : LibraryLoading.toItsEnd(() -> Vertx.vertx(options));
+        vertx = started;
+        CommandBus bus = CommandBus.install(started);
+        QuicEndpoint quic = await(QuicEndpoint.open(
+                started,
+                identity,
+                settings(identity, secret, own == null ? addresses.withoutBus(welcome) : own.quic())));
+        var now = new Running(quic, bus, profile);
+        running = now;
+        var streams =
+                new EnvelopeStreams(quic, bus, profile.cluster().name(), joined == null ? _ -> false : joined::knows);
+        if (own != null && joined != null) {
+            now.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
+            quic.tellBusMembers(
+                    joined::members); // This comes first: a welcome with commands and no members means that there is
+            // no bus.
+            joined.onMemberLost(node -> bus.tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
+            if (!own.bind().isLoopbackAddress()) {
+                LOG.info(
+                        "others are told UDP {}, and TCP {} and {}",
+                        quic.advertised().getFirst(),
+                        joined.members().getFirst(),
+                        joined.busAddress());
+            }
+        } else {
+            LOG.info(
+                    "others are told UDP {}; commands travel by QUIC",
+                    quic.advertised().getFirst());
+        }
+        now.deploy(streams);
+        await(RelayStart.start(quic, profile, role));
+        if (book != null) {
+            now.deploy(new MembershipVerticle(quic, bus, book, here(quic.bound())));
+        }
+        return now;
+    }
+
+    private Cluster join(
+            VertxOptions options,
+            Identity identity,
+            @Nullable ClusterSecret secret,
+            OwnAddresses.Choice own,
+            Frame.@Nullable Welcome welcome) {
+        warnIfNobodyCanJoin(own);
+        return await(Cluster.join(
+                options,
+                new Cluster.Settings(
+                        identity.nodeId(),
+                        profile.cluster().name(),
+                        OwnAddresses.text(own.bind()),
+                        profile.cluster().port(),
+                        profile.cluster().busPort(),
+                        welcome == null ? List.of() : welcome.busMembers(),
+                        secret,
+                        OwnAddresses.text(own.told()))));
+    }
+
     /** The bound address as this machine itself reaches it. */
     private static Endpoint here(Endpoint bound) {
         return switch (bound.host()) {
@@ -272,7 +338,8 @@ public final class RoleProcess {
         return file == null ? null : Path.of(file).toAbsolutePath().toString();
     }
 
-    private QuicEndpoint.Settings settings(@Nullable ClusterSecret secret, List<Endpoint> advertised) {
+    private QuicEndpoint.Settings settings(
+            Identity identity, @Nullable ClusterSecret secret, List<Endpoint> advertised) {
         return new QuicEndpoint.Settings(
                 profile.quic().bind(),
                 advertised,
@@ -280,7 +347,8 @@ public final class RoleProcess {
                 profile.cluster().name(),
                 secret,
                 software,
-                QuicEndpoint.PROTOCOL);
+                QuicEndpoint.PROTOCOL,
+                book == null ? null : book.admission(identity.nodeId()));
     }
 
     private @Nullable ClusterSecret secret() throws IOException {
@@ -289,7 +357,7 @@ public final class RoleProcess {
     }
 
     private void warnIfNobodyCanJoin(OwnAddresses.Choice own) {
-        if (own.bind().isLoopbackAddress() && !profile.quic().isLoopback()) {
+        if (book == null && own.bind().isLoopbackAddress() && !profile.quic().isLoopback()) {
             LOG.warn(
                     "QUIC listens on {}, but the cluster's bus on {} only: other machines can fetch files here, and cannot join. {}",
                     profile.quic().host(),
@@ -327,93 +395,20 @@ public final class RoleProcess {
         }
     }
 
-    private void deploy(Vertx vertx, CommandBus bus, QuicEndpoint quic, ShardStore files, List<Endpoint> bootstrap) {
-        String name = profile.cluster().name();
-        StageHost stages = host;
-        var machine = new CommandVerticle.Machine(
-                stages == null ? StageHost.machineMemoryBytes() : stages.memoryBytes(),
-                stages == null ? "none" : stages.kernelsName(),
-                stages == null ? List.of() : StageHost.devices(),
-                stages == null ? List::of : stages::speeds,
-                stages == null ? List.of() : StageHost.architectures());
-        deploy(vertx, new DhtVerticle(quic, bus, bootstrap, name, role));
-        if (role != Role.COORDINATOR) {
-            deploy(vertx, new PieceServerVerticle(quic, files, bus, profile));
-        }
-        Integer httpPort = profile.upload().httpPort();
-        if (httpPort != null && role != Role.COORDINATOR) {
-            deploy(
-                    vertx,
-                    new FileServerVerticle(
-                            files, bus, profile.upload(), profile.upload().httpHost(), httpPort));
-        }
-        if (role == Role.RENDEZVOUS) { // where nobody may push, it says which key would have to be allowed
-            deploy(vertx, new PushVerticle(quic, files, bus, profile));
-        }
-        if (role != Role.RENDEZVOUS) {
-            deploy(vertx, new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
-        }
-        if (stages != null) {
-            deploy(vertx, quic.beside(new InferenceStageVerticle(quic, bus, profile, stages)));
-            deploy(vertx, new ShardLoaderVerticle(quic, bus, profile, files));
-            deploy(vertx, new ProjectorVerticle(quic, bus, profile, files));
-        }
-        deploy(vertx, new CommandVerticle(quic, bus, profile, role, files, machine, software));
-        if (role != Role.RENDEZVOUS) {
-            deploy(vertx, new GuardVerticle(quic, bus, profile, role));
-        }
-        if (role == Role.COORDINATOR) {
-            deploy(vertx, quic.beside(new CoordinatorVerticle(quic, bus, profile)));
-            if (profile.api().enabled()) {
-                var door = new ApiVerticle(quic, bus, profile, apiKey());
-                deploy(vertx, door);
-                api = door.baseUrl();
-            }
-        }
-    }
-
-    private @Nullable String apiKey() {
-        String file = profile.api().keyFile();
-        if (file == null) {
-            if (!profile.api().isLoopback()) {
-                LOG.warn(
-                        "whoever reaches {}:{} may use the model. Set api.keyFile to ask for a key.",
-                        profile.api().host(),
-                        profile.api().port());
-            }
-            return null;
-        }
-        try {
-            String key = TextFile.read(Path.of(file)).strip();
-            if (key.length() < MIN_KEY_LENGTH || key.lines().count() != 1) {
-                throw new ProfileException("api.keyFile " + file + " must hold one line of at least " + MIN_KEY_LENGTH
-                        + " characters. Make one with: head -c 32 /dev/urandom | base64 > FILE");
-            }
-            return key;
-        } catch (IOException unreadable) {
-            throw new ProfileException("api.keyFile " + file
-                    + (Files.exists(Path.of(file))
-                            ? " cannot be read: " + unreadable.getMessage()
-                            : " does not exist. Make it with: head -c 32 /dev/urandom | base64 > FILE"));
-        }
-    }
-
-    private static void deploy(Vertx vertx, Deployable verticle) {
-        await(vertx.deployVerticle(verticle));
-    }
-
     /** A node hands over what it computes for others before it goes; a second signal ends that. */
-    private void handOver() {
-        CommandBus asked = bus;
-        bus = null;
-        if (asked == null || role != Role.NODE || inHaste || profile.cluster().drainSeconds() == 0) {
+    private void handOver(Running now) {
+        if (host == null
+                || book != null && book.right() == Right.GUEST
+                || inHaste
+                || profile.cluster().drainSeconds() == 0) {
             return;
         }
         Signals.on("TERM", () -> Runtime.getRuntime().halt(TERMINATED));
         Signals.on("INT", () -> Runtime.getRuntime().halt(TERMINATED));
         LOG.info("handing over before it leaves; a second signal ends it at once");
         try {
-            asked.ask(Addresses.LEAVE, new Local.Leave())
+            now.bus()
+                    .ask(Addresses.LEAVE, new Local.Leave())
                     .toCompletionStage()
                     .toCompletableFuture()
                     .orTimeout(profile.cluster().drainSeconds() + DRAIN.toSeconds(), TimeUnit.SECONDS)
@@ -425,17 +420,21 @@ public final class RoleProcess {
 
     /** Leaves in order: verticles, connections, the cluster, the disk. Bounded; what does not end in time is cut off. */
     private synchronized void stop() {
-        handOver();
-        Cluster joined = cluster;
-        cluster = null;
-        if (joined != null) {
+        Running now = running;
+        running = null;
+        if (now != null) {
+            handOver(now);
+        }
+        Vertx started = vertx;
+        vertx = null;
+        if (started != null) {
             long until = System.nanoTime() + DRAIN.toNanos();
             try {
                 // each is waited for here: the first ends the event loop that would go on with the second
-                if (endpoint != null) {
-                    await(endpoint.close().otherwiseEmpty(), until - System.nanoTime());
+                if (now != null) {
+                    await(now.peers().close().otherwiseEmpty(), until - System.nanoTime());
                 }
-                await(joined.leave(), until - System.nanoTime());
+                await(cluster == null ? started.close() : cluster.leave(), until - System.nanoTime());
             } catch (RuntimeException late) {
                 LOG.debug("did not leave in order: {}", late.toString());
             }

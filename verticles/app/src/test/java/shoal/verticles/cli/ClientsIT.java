@@ -55,9 +55,20 @@ final class ClientsIT {
     static void serve() throws IOException {
         program = new Program(directory);
         Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
-        var up = program.start("up", "up", model.toString(), "--port", "0", "--store", "store", "--set", "quic.port=0");
+        var up = program.start(
+                "up",
+                "up",
+                model.toString(),
+                "--port",
+                "0",
+                "--store",
+                "store",
+                "--listen-addr",
+                "127.0.0.1",
+                "--set",
+                "quic.port=0");
         url = up.awaitLine("/v1").replaceFirst(".*(http://\\S+)/v1.*", "$1");
-        up.awaitLine("ready: ");
+        up.awaitLine("ready on ");
     }
 
     @AfterAll

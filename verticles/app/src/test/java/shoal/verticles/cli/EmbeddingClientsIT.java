@@ -19,9 +19,20 @@ final class EmbeddingClientsIT {
         PublishedModels.require(MODEL);
         ClientPrograms.installNpm(ClientPrograms.SOURCES);
         try (var program = new Program(directory)) {
-            var up = program.start("up", "up", MODEL, "--port", "0", "--store", "store", "--set", "quic.port=0");
+            var up = program.start(
+                    "up",
+                    "up",
+                    MODEL,
+                    "--port",
+                    "0",
+                    "--store",
+                    "store",
+                    "--listen-addr",
+                    "127.0.0.1",
+                    "--set",
+                    "quic.port=0");
             String url = up.awaitLine("/v1").replaceFirst(".*(http://\\S+)/v1.*", "$1");
-            up.awaitLine("ready: ");
+            up.awaitLine("ready on ");
             String report = ClientPrograms.run(
                     directory, ClientPrograms.SOURCES, Map.of("SHOAL_URL", url), List.of("node", "embeddings.test.js"));
             assertTrue(report.contains("pass 3"), report);

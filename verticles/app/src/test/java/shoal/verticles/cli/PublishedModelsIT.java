@@ -71,8 +71,18 @@ final class PublishedModelsIT {
     void smolLm2CallsAToolWhenItMust() throws Exception {
         PublishedModels.requireSmol();
         var up = program.start(
-                "up", "up", PublishedModels.SMOL, "--port", "0", "--store", "store", "--set", "quic.port=0");
-        up.awaitLine("ready: ");
+                "up",
+                "up",
+                PublishedModels.SMOL,
+                "--port",
+                "0",
+                "--store",
+                "store",
+                "--listen-addr",
+                "127.0.0.1",
+                "--set",
+                "quic.port=0");
+        up.awaitLine("ready on ");
         try (var api = new Streams(up.awaitLine("/v1").replaceFirst(".*http", "http"), 1)) {
             JsonNode answer = Program.JSON.readTree(String.join("", api.chat("""
                     {"messages": [{"role": "user", "content": "What is the weather in Oslo?"}], "temperature": 0, "max_tokens": 60,

@@ -84,8 +84,8 @@ class BusReachTest {
                                 QuicEndpoint.PROTOCOL))
                 .await();
         endpoint.tellBusMembers(() -> List.of(open));
-        vertx.deployVerticle(
-                        new BusReach(endpoint, profile.cluster(), role, bus, text -> warnings.add(role + ": " + text)))
+        vertx.deployVerticle(new BusReach(
+                        endpoint, profile.cluster(), role, bus, _ -> false, text -> warnings.add(role + ": " + text)))
                 .await();
         return endpoint;
     }

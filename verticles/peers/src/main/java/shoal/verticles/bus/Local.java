@@ -16,6 +16,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
@@ -428,6 +429,8 @@ public sealed interface Local {
      * @param layers that are loaded
      * @param epoch of the pipeline that it computes for, null if it computes for none
      * @param state ready, serving, standby or idle
+     * @param name in the swarm's roster; empty without one
+     * @param stages the layers that it computes now
      */
     record NodeState(
             NodeId node,
@@ -438,7 +441,10 @@ public sealed interface Local {
             String state,
             String kernels,
             String host,
-            int cores) {}
+            int cores,
+            String name,
+            List<LayerRange> stages,
+            List<Result.Link> links) {}
 
     /** What have stages and the ways between them done so far? */
     record AskWork() implements Local {}

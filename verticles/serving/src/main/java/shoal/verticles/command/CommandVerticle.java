@@ -6,6 +6,7 @@ import io.vertx.core.eventbus.ReplyException;
 import io.vertx.core.eventbus.ReplyFailure;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -23,6 +24,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.RoundTrips;
 import shoal.verticles.store.ShardStore;
@@ -40,8 +42,13 @@ public final class CommandVerticle extends VerticleBase {
     private final Machine machine;
     private final String software;
 
-    /** What this process may use, and with which kernels it computes; a role that computes nothing has none. */
+    /**
+     * What this process may use, and with which kernels it computes; a role that computes nothing has none.
+     *
+     * @param name of the machine in its swarm's roster; empty without one
+     */
     public record Machine(
+            String name,
             long memoryBytes,
             String kernels,
             List<Result.ComputeDevice> devices,
@@ -97,7 +104,8 @@ public final class CommandVerticle extends VerticleBase {
         return switch (command) {
             case Command.ListFiles() -> vertx.executeBlocking(this::files);
             case Command.GetCapabilities() ->
-                loaded().compose(loaded -> vertx.executeBlocking(() -> capabilities(loaded)));
+                loaded().compose(loaded ->
+                        links().compose(links -> vertx.executeBlocking(() -> capabilities(loaded, links))));
             case Command.Status() ->
                 loaded().map(loaded -> new Result.State(
                         endpoint.nodeId(),
@@ -112,7 +120,10 @@ public final class CommandVerticle extends VerticleBase {
                                         trip.getKey(), TimeUnit.NANOSECONDS.toMicros(trip.getValue())))
                                 .toList()));
             case Command.Trace trace -> bus.ask(Addresses.TRACE, trace);
-            case Command.LoadShard load -> bus.ask(Addresses.LOAD_SHARD, load);
+            case Command.LoadShard load -> {
+                bus.tell(Addresses.LOADING, load);
+                yield bus.ask(Addresses.LOAD_SHARD, load);
+            }
             case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload);
             case Command.ExecuteTask task -> bus.ask(Addresses.EXECUTE_TASK, task);
             case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
@@ -121,6 +132,18 @@ public final class CommandVerticle extends VerticleBase {
                 Future.failedFuture(
                         new IllegalArgumentException(command.name() + " is told to all, not asked of one."));
         };
+    }
+
+    private Future<List<Result.Link>> links() {
+        return endpoint.connected()
+                .map(peers -> peers.stream()
+                        .filter(peer -> peer.role() != Role.CLIENT)
+                        .sorted(Comparator.comparing((PeerConnection peer) -> peer.role() != Role.NODE)
+                                .thenComparing(PeerConnection::id))
+                        .limit(Result.Link.MAX_LINKS)
+                        .map(peer -> new Result.Link(
+                                peer.id(), peer.way().toString(), peer.way().why()))
+                        .toList());
     }
 
     private Result files() {
@@ -142,7 +165,7 @@ public final class CommandVerticle extends VerticleBase {
                 : bus.ask(Addresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
     }
 
-    private Result capabilities(List<Local.LoadedShard> loaded) {
+    private Result capabilities(List<Local.LoadedShard> loaded, List<Result.Link> links) {
         List<Result.LoadedShard> shards = loaded.stream()
                 .map(shard -> new Result.LoadedShard(
                         shard.shardId() == null ? 0 : shard.shardId(),
@@ -176,6 +199,8 @@ public final class CommandVerticle extends VerticleBase {
                 machine.speeds().get(),
                 Set.of(ActivationType.values()),
                 true,
-                machine.architectures());
+                machine.architectures(),
+                machine.name(),
+                links);
     }
 }

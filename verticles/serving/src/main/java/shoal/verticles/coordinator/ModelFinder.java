@@ -100,6 +100,9 @@ final class ModelFinder {
         }
         return endpoint.connect(bootstrap.get(index))
                 .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
+                .recover(failure -> index + 1 < bootstrap.size()
+                        ? Future.succeededFuture(new Frame.FileList(List.of()))
+                        : Future.failedFuture(failure))
                 .compose(frame -> {
                     if (!(frame instanceof Frame.FileList(var files))) {
                         return findVocabulary(index + 1, unjoinedSet);

@@ -130,6 +130,9 @@ final class SwarmStatus {
                 state,
                 machine.kernels(),
                 machine.contact().endpoints().getFirst().host(),
-                machine.cores());
+                machine.cores(),
+                machine.name(),
+                through == null ? List.of() : through.rangesOf(machine.node()).toList(),
+                machine.links());
     }
 }

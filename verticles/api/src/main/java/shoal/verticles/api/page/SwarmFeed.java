@@ -89,6 +89,13 @@ public final class SwarmFeed {
             return;
         }
         bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                .onSuccess(state -> {
+                    if (state.ready()
+                            && !state.accepting()) { // This is a gateway. Its viewers come again, and are forwarded.
+                        viewers.stream().filter(viewer -> !viewer.closed()).forEach(HttpServerResponse::end);
+                        viewers.clear();
+                    }
+                })
                 .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> event(picture, state, work)))
                 .onSuccess(event -> viewers.stream()
                         // Each event tells the whole state, so a slow viewer can skip some.
@@ -124,7 +131,12 @@ public final class SwarmFeed {
                 .count();
         if (!waitingReason.isEmpty()
                 || !state.accepting() && nodes < profile.coordinator().nodes()) {
-            return "A node joins with: " + joinCommand();
+            boolean invites =
+                    state.nodes().stream().anyMatch(each -> !each.name().isEmpty());
+            return (invites
+                            ? "Other machines join by an invitation from shoal invite. A node joins with: "
+                            : "A node joins with: ")
+                    + joinCommand();
         }
         return state.accepting()
                 ? "Other nodes are taking over, and answers will go on."

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Role;
@@ -63,13 +64,23 @@ final class SwarmPicture {
                     .putArray("layers")
                     .add(stage.layers().first())
                     .add(stage.layers().last());
-            links.addObject().put("from", from.toHex()).put("to", stage.node().toHex());
+            writeLink(links.addObject(), from, stage.node());
             from = stage.node();
         }
         if (!links.isEmpty()) {
-            links.addObject().put("from", from.toHex()).put("to", self.toHex());
+            writeLink(links.addObject(), from, self);
         }
         return json;
+    }
+
+    /** The way is the sender's own word; an older node has none. */
+    private void writeLink(ObjectNode json, NodeId from, NodeId to) {
+        json.put("from", from.toHex()).put("to", to.toHex());
+        Stream.ofNullable(seen.get(from))
+                .flatMap(sender -> sender.machine().links().stream())
+                .filter(link -> link.to().equals(to))
+                .findFirst()
+                .ifPresent(link -> json.put("way", link.way()).put("why", link.why()));
     }
 
     private void writeMachines(ArrayNode to, Look now) {
@@ -82,6 +93,7 @@ final class SwarmPicture {
             ArrayNode layers = to.addObject()
                     .put("id", machine.node().toHex())
                     .put("role", machine.role())
+                    .put("name", machine.name())
                     .put("state", each.nanos() == now.nanos() ? machine.state() : "lost")
                     .put("host", machine.host())
                     .put("cores", machine.cores())

@@ -17,10 +17,12 @@ import java.util.HexFormat;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /**
@@ -61,8 +63,7 @@ public final class DoorServer {
     }
 
     /** Who asked another coordinator, which handed the request on to this one; null for a request of this one's own. */
-    @Nullable
-    String user(HttpServerRequest request) {
+    @Nullable String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -78,7 +79,7 @@ public final class DoorServer {
         stream.onFrame(frame -> {
             switch (frame) {
                 case Frame.DoorAsk ask -> {
-                    if (!stream.peer().isCoordinatorOf(cluster.name())) {
+                    if (!stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer())) {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
                     } else if (!isTaken(ask)) {
@@ -92,6 +93,13 @@ public final class DoorServer {
                 default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door takes requests, not " + frame.type());
             }
         });
+    }
+
+    /** A member that lacks the right to ask cannot open this kind of stream. */
+    private boolean isMember(PeerConnection peer) {
+        return peer.isTrusted()
+                && peer.has(Feature.MEMBERS)
+                && peer.cluster().equals(profile.cluster().name());
     }
 
     /** Nothing that could be read as more than one line of a request. */
@@ -127,7 +135,7 @@ public final class DoorServer {
                     .setPort(port.getAsInt())
                     .setMethod(HttpMethod.valueOf(ask.method()))
                     .setURI(ask.path())
-                    .putHeader(HEADER, word + " " + ask.user());
+                    .putHeader(HEADER, word + " " + user(ask));
             if (profile.api().isLoopback()) {
                 options.putHeader("Host", "localhost");
             }
@@ -151,6 +159,14 @@ public final class DoorServer {
                     .compose(open -> open.send(Buffer.buffer(body)))
                     .onFailure(failure -> refuse(String.valueOf(failure.getMessage())))
                     .onSuccess(this::answer);
+        }
+
+        /** The fair queue counts a member as one user, whoever it says has asked. */
+        private String user(Frame.DoorAsk ask) {
+            PeerConnection peer = stream.peer();
+            return peer.isCoordinatorOf(profile.cluster().name())
+                    ? ask.user()
+                    : peer.id().toShortHex();
         }
 
         private String host() {

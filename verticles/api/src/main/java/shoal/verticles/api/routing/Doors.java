@@ -4,15 +4,16 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
-import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
@@ -42,14 +42,22 @@ import tools.jackson.databind.json.JsonMapper;
  * request is handed on by QUIC as it is, and the answer comes back byte by byte. One event loop.
  */
 public final class Doors {
+    static final Comparator<Served> READY_FIRST =
+            Comparator.comparing(each -> !each.card().ready());
+
     private static final Logger LOG = LoggerFactory.getLogger(Doors.class);
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(5);
     private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
     /** One that did not answer is not asked for so long. */
-    private static final long REST_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long REST_NANOS = Duration.ofSeconds(3).toNanos();
 
-    private static final int MAX_MODELS_BYTES = 64 * 1024;
+    private static final Duration LOOKUP_PATIENCE = Duration.ofMillis(500);
+    private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
+    private static final Duration TAKE_OVER = Duration.ofSeconds(30);
+
+    private static final int MAX_PAGE_BYTES = 512 * 1024;
     private static final int MAX_MODELS_EACH = 64;
 
     private final Vertx vertx;
@@ -58,6 +66,7 @@ public final class Doors {
     private final Profile profile;
     private final Map<NodeId, Long> silentSince = new LinkedHashMap<>();
     private List<Served> known = List.of();
+    private List<Contact> listed = List.of();
     private long knownSince;
     private @Nullable Future<List<Served>> looking;
 
@@ -104,10 +113,23 @@ public final class Doors {
                 .orElse(null));
     }
 
+    /** Nobody waits for a coordinator that was silent before; it is asked on the side, and counts again once it answers. */
     private Future<List<Served>> look() {
         return others().compose(coordinators -> {
+            long now = System.nanoTime();
+            silentSince
+                    .keySet()
+                    .retainAll(coordinators.stream().map(Contact::id).toList());
             var asking = new ArrayList<Future<List<Served>>>();
-            coordinators.forEach(each -> asking.add(ask(each)));
+            for (Contact each : coordinators) {
+                Long since = silentSince.get(each.id());
+                if (since == null) {
+                    asking.add(ask(each));
+                } else if (now - since > REST_NANOS) {
+                    silentSince.put(each.id(), now);
+                    ask(each).onSuccess(_ -> silentSince.remove(each.id()));
+                }
+            }
             return Future.join(asking).transform(_ -> {
                 var all = new ArrayList<Served>();
                 asking.stream().filter(Future::succeeded).forEach(answer -> all.addAll(answer.result()));
@@ -116,57 +138,117 @@ public final class Doors {
         });
     }
 
+    /** A lookup waits long for a machine that has just died, so the last list stands in for a slow one. */
     private Future<List<Contact>> others() {
         var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        return bus.ask(Addresses.FIND_PROVIDERS, key)
-                .map(found -> {
-                    long now = System.nanoTime();
-                    silentSince.values().removeIf(since -> now - since > REST_NANOS);
-                    var others = new LinkedHashMap<NodeId, Contact>();
-                    for (SignedRecord signed : found.records()) {
-                        ProviderRecord record = signed.record();
-                        boolean isCoordinator =
-                                new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text());
-                        NodeId id = record.provider().id();
-                        if (isCoordinator && !id.equals(endpoint.nodeId()) && !silentSince.containsKey(id)) {
-                            others.put(id, record.provider());
-                        }
+        Future<?> lookup = bus.ask(Addresses.FIND_PROVIDERS, key)
+                .onSuccess(found -> listed = found.records().stream()
+                        .map(SignedRecord::record)
+                        .filter(record ->
+                                new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text()))
+                        .map(ProviderRecord::provider)
+                        .filter(coordinator -> !coordinator.id().equals(endpoint.nodeId()))
+                        .toList())
+                .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()));
+        return (listed.isEmpty() ? lookup : lookup.timeout(LOOKUP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS))
+                .transform(_ -> Future.succeededFuture(listed));
+    }
+
+    /** Waits for a standby to take the model over from a coordinator that is gone. Completes with null where there is none. */
+    Future<@Nullable Contact> successor(String model, Contact gone) {
+        return successor(model, gone, System.nanoTime() + TAKE_OVER.toNanos());
+    }
+
+    private Future<@Nullable Contact> successor(String model, Contact gone, long untilNanos) {
+        return models().compose(all -> {
+            List<Served> others = others(all, model, gone);
+            Contact ready = others.stream()
+                    .filter(each -> each.card().ready())
+                    .map(Served::coordinator)
+                    .findFirst()
+                    .orElse(null);
+            return ready != null || others.isEmpty() || System.nanoTime() - untilNanos > 0
+                    ? Future.succeededFuture(ready)
+                    : vertx.timer(WATCH_INTERVAL.toMillis()).compose(_ -> successor(model, gone, untilNanos));
+        });
+    }
+
+    private static List<Served> others(List<Served> all, String model, Contact coordinator) {
+        return all.stream()
+                .filter(each -> each.card().name().equals(model)
+                        && !each.coordinator().id().equals(coordinator.id()))
+                .toList();
+    }
+
+    /** A dead coordinator's connection takes ten seconds to time out. A standby that is ready in its place tells of the death sooner. */
+    private void watch(HandedOn request, Contact coordinator) {
+        known.stream()
+                .filter(each -> each.coordinator().id().equals(coordinator.id()))
+                .map(each -> each.card().name())
+                .filter(model -> !others(known, model, coordinator).isEmpty())
+                .findFirst()
+                .ifPresent(model -> vertx.setPeriodic(WATCH_INTERVAL.toMillis(), timer -> {
+                    if (request.isOver()) {
+                        vertx.cancelTimer(timer);
+                    } else if (others(lastKnown(), model, coordinator).stream()
+                                    .anyMatch(each -> each.card().ready())
+                            && silentSince.containsKey(coordinator.id())) {
+                        request.abandon();
                     }
-                    return List.copyOf(others.values());
-                })
-                .otherwise(failure -> {
-                    LOG.debug("the DHT was not asked: {}", failure.getMessage());
-                    return List.of();
-                });
+                }));
     }
 
     /** What one says of its own model. */
     private Future<List<Served>> ask(Contact coordinator) {
-        Promise<List<Served>> told = Promise.promise();
+        return get(coordinator, "/v1/models", LOOK_TIMEOUT)
+                .map(body -> read(coordinator, body))
+                .onFailure(failure -> {
+                    LOG.debug("the door of {} is shut: {}", coordinator, failure.getMessage());
+                    silentSince.put(coordinator.id(), System.nanoTime());
+                });
+    }
+
+    /** Asks one coordinator of each model for a JSON page: the one that is ready, if any is. Those that fail are left out. */
+    public Future<List<JsonNode>> askEachModel(String path) {
+        return models().compose(served -> {
+            var byModel = new TreeMap<String, Future<JsonNode>>();
+            served.stream()
+                    .sorted(READY_FIRST)
+                    .forEach(each -> byModel.computeIfAbsent(
+                            each.card().name(),
+                            _ -> get(each.coordinator(), path, PAGE_TIMEOUT)
+                                    .map(body -> JSON.readTree(body.getBytes()))));
+            return Future.join(List.copyOf(byModel.values()))
+                    .transform(_ -> Future.succeededFuture(byModel.values().stream()
+                            .filter(Future::succeeded)
+                            .map(Future::result)
+                            .toList()));
+        });
+    }
+
+    private Future<Buffer> get(Contact coordinator, String path, Duration timeout) {
+        Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         open(coordinator).onFailure(told::tryFail).onSuccess(stream -> {
             stream.onClose(() -> told.tryFail("it closed the stream"));
             stream.onEnd(() -> {
                 stream.end();
-                told.tryComplete(read(coordinator, body));
+                told.tryComplete(body);
             });
             stream.onFrame(frame -> {
                 if (frame instanceof Frame.DoorBytes(ByteBuffer bytes)
-                        && body.length() + bytes.remaining() <= MAX_MODELS_BYTES) {
+                        && body.length() + bytes.remaining() <= MAX_PAGE_BYTES) {
                     body.appendBuffer(Buffer.buffer(Frame.copy(bytes)));
                 } else if (!(frame instanceof Frame.DoorHead)) {
                     told.tryFail("it answered " + frame.type());
                     stream.reset();
                 }
             });
-            stream.send(new Frame.DoorAsk("GET", "/v1/models", "", "", ByteBuffer.allocate(0)));
+            stream.send(new Frame.DoorAsk("GET", path, "", "", ByteBuffer.allocate(0)));
             told.future().onFailure(_ -> stream.reset());
         });
-        vertx.setTimer(LOOK_TIMEOUT.toMillis(), _ -> told.tryFail("it takes too long"));
-        return told.future().onFailure(failure -> {
-            LOG.debug("the door of {} is shut: {}", coordinator, failure.getMessage());
-            silentSince.put(coordinator.id(), System.nanoTime());
-        });
+        vertx.setTimer(timeout.toMillis(), _ -> told.tryFail("it takes too long"));
+        return told.future();
     }
 
     private static List<Served> read(Contact coordinator, Buffer body) {
@@ -212,96 +294,15 @@ public final class Doors {
                     knownSince = 0;
                     taken.tryFail(failure);
                 })
-                .onSuccess(stream -> new HandedOn(request.response(), stream, wanted, taken).begin(ask));
+                .onSuccess(stream -> {
+                    var handed = new HandedOn(request.response(), stream, wanted, taken);
+                    handed.begin(ask);
+                    watch(handed, coordinator);
+                });
         return taken.future();
     }
 
     private static String bounded(@Nullable String header) {
         return header == null || header.length() > Frame.MAX_TEXT_BYTES / 4 ? "" : header;
-    }
-
-    /** One request that another coordinator answers. */
-    private static final class HandedOn {
-        private final HttpServerResponse response;
-        private final FrameStream stream;
-        private final IntPredicate wanted;
-        private final Promise<Boolean> taken;
-        private boolean over;
-
-        HandedOn(HttpServerResponse response, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
-            this.response = response;
-            this.stream = stream;
-            this.wanted = wanted;
-            this.taken = taken;
-        }
-
-        void begin(Frame.DoorAsk ask) {
-            response.closeHandler(_ -> close());
-            stream.onEnd(() -> {
-                if (!over && taken.future().isComplete()) {
-                    over = true;
-                    response.end();
-                }
-                stream.end();
-            });
-            stream.onClose(() -> {
-                if (taken.future().isComplete()) {
-                    broken();
-                } else {
-                    over = true;
-                    taken.tryFail("the coordinator of this model is gone");
-                }
-            });
-            stream.onFrame(this::heard);
-            stream.send(ask);
-            if (response.closed()) {
-                close();
-            }
-        }
-
-        private void heard(Frame frame) {
-            switch (frame) {
-                case Frame.DoorHead(int status, String type) -> {
-                    if (!wanted.test(status)) {
-                        taken.tryComplete(false);
-                        close();
-                        return;
-                    }
-                    response.setStatusCode(status).setChunked(true);
-                    if (!type.isEmpty()) {
-                        response.putHeader("Content-Type", type);
-                    }
-                    taken.tryComplete(true);
-                }
-                case Frame.DoorBytes(ByteBuffer bytes) -> {
-                    if (!over) {
-                        response.write(Buffer.buffer(Frame.copy(bytes)));
-                        if (response.writeQueueFull()) {
-                            stream.pause();
-                            response.drainHandler(_ -> stream.resume());
-                        }
-                    }
-                }
-                case Frame.Refused(ErrorCode code, String why) -> {
-                    taken.tryFail(why);
-                    close();
-                }
-                default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door's answer has no " + frame.type());
-            }
-        }
-
-        /** The client is gone, or will be told by another one. */
-        private void close() {
-            over = true;
-            stream.reset();
-        }
-
-        /** In the middle: the client sees that it is not whole. */
-        private void broken() {
-            if (!over) {
-                over = true;
-                response.reset();
-            }
-        }
     }
 }

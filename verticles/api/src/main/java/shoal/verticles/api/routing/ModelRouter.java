@@ -62,7 +62,7 @@ public final class ModelRouter {
             Future<@Nullable Contact> elsewhere =
                     isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.name());
             return elsewhere.compose(there -> there != null
-                    ? forward(request, there)
+                    ? forward(request, model.name(), there)
                     : Future.failedFuture(ApiException.notReady(
                             isOwn
                                     ? state.trouble()
@@ -71,8 +71,13 @@ public final class ModelRouter {
         });
     }
 
-    private Future<Boolean> forward(RoutingContext request, Contact there) {
+    /** Until the first byte of the answer, a standby can get the request in place of a coordinator that is gone. */
+    private Future<Boolean> forward(RoutingContext request, String model, Contact there) {
         return doors.handOn(request, there, user(request), _ -> true)
+                .recover(failure -> doors.successor(model, there)
+                        .compose(next -> next == null || request.response().closed()
+                                ? Future.failedFuture(failure)
+                                : doors.handOn(request, next, user(request), _ -> true)))
                 .onSuccess(_ -> metrics.answered(request.response().getStatusCode()))
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,
@@ -100,8 +105,11 @@ public final class ModelRouter {
     public Future<Boolean> forwardToAny(RoutingContext request) {
         return others(request).compose(served -> {
             Future<Boolean> found = Future.succeededFuture(false);
-            for (Contact next :
-                    served.stream().map(Doors.Served::coordinator).distinct().toList()) {
+            for (Contact next : served.stream()
+                    .sorted(Doors.READY_FIRST)
+                    .map(Doors.Served::coordinator)
+                    .distinct()
+                    .toList()) {
                 found = found.compose(done -> done
                         ? Future.succeededFuture(true)
                         : doors.handOn(request, next, user(request), status -> status != 404 && status != 503)

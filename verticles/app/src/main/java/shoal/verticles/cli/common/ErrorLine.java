@@ -1,6 +1,7 @@
 package shoal.verticles.cli.common;
 
 import java.util.regex.Pattern;
+import shoal.codec.member.InvitationCode;
 
 /** Turns a failure into the one line that the user reads. */
 public final class ErrorLine {
@@ -30,7 +31,7 @@ public final class ErrorLine {
         line = line.startsWith("Error: ") ? line.substring("Error: ".length()) : line; // picocli's, of groups
         line = line.replace("option option ", "option "); // picocli's, of options that are a map
         line = line.replaceFirst("^Unmatched arguments? (at|from) index \\d+: ", "not understood: ");
-        line = printable(line);
+        line = printable(InvitationCode.redact(line));
         return line.endsWith(".") || line.endsWith("?") ? line : line + ".";
     }
 

@@ -1,29 +1,48 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.codec.base.MalformedException;
+import shoal.codec.member.InvitationCode;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.store.ModelSplitter;
+import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.Redemption;
+import shoal.verticles.swarm.SwarmMachine;
 
-/** Shards to the model file they came from. */
+/** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(
         name = "join",
-        description = "Put shards together to the model that they were cut from.",
+        description = "Join a swarm by an invitation; or, with --out, put shards together to their model.",
+        customSynopsis = {"shoal join [OPTIONS] [INVITATION]", "       shoal join SHARD... --out=FILE [--unverified]"},
         mixinStandardHelpOptions = true)
 public final class JoinCommand implements Callable<Integer> {
-    @Parameters(arity = "1..*", paramLabel = "SHARD", description = "All shards of one model, in any order.")
-    @SuppressWarnings("NullAway.Init")
-    private List<Path> shards;
+    @Parameters(
+            arity = "0..*",
+            paramLabel = "INVITATION|SHARD",
+            description =
+                    "The code that shoal up printed. Without it, a member goes on as it was, and any other machine lists the swarms nearby and asks for the code. With --out: all shards of one model, in any order.")
+    private List<String> words = List.of();
 
-    @Option(names = "--out", required = true, paramLabel = "FILE", description = "The model file to write.")
-    @SuppressWarnings("NullAway.Init")
-    private Path out;
+    @Option(names = "--out", paramLabel = "FILE", description = "The model file to write.")
+    private @Nullable Path out;
 
     @Option(
             names = "--unverified",
@@ -31,9 +50,103 @@ public final class JoinCommand implements Callable<Integer> {
                     "Join even what does not give the very file that was split, such as one laid out unlike ggml's.")
     private boolean unverified;
 
+    @Option(
+            names = "--no-standby",
+            description = "Do not offer to take over from the owner's machine, which takes disk for the whole model.")
+    private boolean noStandby;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private MachineOptions machineOptions;
+
     @Override
-    public Integer call() throws IOException {
-        System.out.printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
+    public Integer call() throws IOException, InterruptedException {
+        if (out != null) {
+            List<Path> shards = words.stream().map(Home::path).toList();
+            if (shards.isEmpty() || InvitationCode.isMeant(words.getFirst()) && !Files.exists(shards.getFirst())) {
+                throw new ProfileException("--out needs the shards to put together: shoal join SHARD... --out FILE");
+            }
+            System.out.printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
+            return CommandLine.ExitCode.OK;
+        }
+        String typed = String.join(" ", words);
+        if (typed.toLowerCase(Locale.ROOT).endsWith(".gguf") || unverified) {
+            throw new ProfileException("shards are put together into a file. Name it with --out FILE.");
+        }
+        InvitationCode code = words.isEmpty() ? null : parse(typed);
+        MachineSettings settings = machineOptions.settings(MachineOptions.MEMBER_STORE);
+        if (Orders.isRunning(settings.store())) {
+            throw new ProfileException(
+                    "another shoal join or shoal up uses " + settings.store() + ". End it, or pass --store DIR.");
+        }
+        return run(settings, membership(code, settings));
+    }
+
+    private static InvitationCode parse(String typed) {
+        try {
+            return InvitationCode.parse(typed);
+        } catch (MalformedException mistyped) {
+            throw new ProfileException(String.valueOf(mistyped.getMessage()));
+        }
+    }
+
+    private SwarmBook membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
+        SwarmBook before = SwarmBook.open(settings.store()).orElse(null);
+        if (before == null) {
+            return Redemption.redeem(given == null ? ask() : given, List.of(), !noStandby, settings); // NEARBY
+        }
+        String name = before.roster().charter().name();
+        if (before.isOwner()) {
+            throw new ProfileException(settings.store() + " belongs to the owner of \"" + name
+                    + "\". Start that swarm with shoal up, or join with --store DIR.");
+        }
+        if (given == null) {
+            return before;
+        }
+        if (!given.isOf(before.owner())) {
+            throw new ProfileException(
+                    "this machine is a member of \"" + name
+                            + "\", and the invitation is from another owner. Leave that swarm first (shoal leave), or pass --store DIR.");
+        }
+        try { // The code may be for another right, or for a machine that was removed while it was off.
+            return Redemption.redeem(given, List.of(), !noStandby, settings);
+        } catch (IOException notAgain) {
+            System.out.println(
+                    "This machine is a member already and goes on as it was, although " + ErrorLine.of(notAgain));
+            return before;
+        }
+    }
+
+    private static InvitationCode ask() throws IOException {
+        System.out.print("invitation (sh1-…): ");
+        System.out.flush();
+        String line = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
+        if (line == null || line.isBlank()) {
+            System.out.println();
+            throw new ProfileException("no invitation was typed. The swarm's owner gets one from: shoal invite");
+        }
+        return parse(line);
+    }
+
+    private static int run(MachineSettings settings, SwarmBook book) throws IOException, InterruptedException {
+        var console = new MemberConsole(book);
+        MachineOptions.quietUntilSignal(
+                () -> console.say(
+                        "handing over; a second Ctrl-C ends it at once. This machine stays a member: shoal join starts it again."));
+        String name = book.roster().charter().name();
+        try (var machine = new SwarmMachine(settings, book)) {
+            try {
+                machine.startAsMember(console::listen);
+                console.begin(machine.page());
+                if (!machine.run()) {
+                    throw new IOException("the owner of \"" + name
+                            + "\" has removed this machine. It can join again with a new invitation.");
+                }
+                console.say("left \"" + name + "\"");
+            } finally {
+                MachineOptions.silenceLog();
+            }
+        }
         return CommandLine.ExitCode.OK;
     }
 }

@@ -29,6 +29,8 @@ import shoal.verticles.store.GgufListing;
  */
 record SeedLinks(Path folder, List<String> names, Map<String, String> projectors, FileChannel lock)
         implements AutoCloseable {
+    private static final String FOLDER = "model-links";
+
     /** Refuses a file that is no model that Shoal can run. */
     static SeedLinks create(Path store, List<Path> models, Map<Path, Path> projectorFiles) throws IOException {
         var links = new LinkedHashMap<String, Path>();
@@ -58,7 +60,7 @@ record SeedLinks(Path folder, List<String> names, Map<String, String> projectors
                 SplitSet.fileNames(name).forEach(part -> links.put(part, model.resolveSibling(part)));
             }
         }
-        Path folder = Files.createDirectories(store.resolve("model-links")).toAbsolutePath();
+        Path folder = Files.createDirectories(store.resolve(FOLDER)).toAbsolutePath();
         FileChannel lock =
                 FileChannel.open(store.resolve("up.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         try {
@@ -72,6 +74,39 @@ record SeedLinks(Path folder, List<String> names, Map<String, String> projectors
             lock.close();
             throw failure;
         }
+    }
+
+    /** Takes the models of the last start, whose links are still there. */
+    static SeedLinks again(Path store, List<String> names) throws IOException {
+        if (names.isEmpty()) {
+            throw new ProfileException("no swarm has run in " + store + " yet. Name a model: shoal up MODEL");
+        }
+        var models = new ArrayList<Path>();
+        var projectors = new HashMap<Path, Path>();
+        for (String name : names) {
+            Path link = store.resolve(FOLDER).resolve(name);
+            if (!Files.exists(link)) {
+                throw new ProfileException(
+                        "the swarm's model " + name + " was moved or deleted. Name it again: shoal up MODEL");
+            }
+            models.add(link);
+            Path projector = link.resolveSibling(ProjectorNames.forModel(name));
+            if (Files.exists(projector)) {
+                projectors.put(link, projector);
+            }
+        }
+        return create(store, models, projectors);
+    }
+
+    /** The size of all files in the folder. */
+    long bytes() throws IOException {
+        long sum = 0;
+        try (DirectoryStream<Path> links = Files.newDirectoryStream(folder)) {
+            for (Path link : links) {
+                sum += Files.size(link);
+            }
+        }
+        return sum;
     }
 
     private static void replace(Path folder, Map<String, Path> links) throws IOException {

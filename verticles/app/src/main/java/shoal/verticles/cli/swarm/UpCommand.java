@@ -1,60 +1,63 @@
 package shoal.verticles.cli.swarm;
 
-import ch.qos.logback.classic.LoggerContext;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import shoal.bridge.vision.ProjectorNames;
-import shoal.codec.wire.Role;
-import shoal.verticles.cli.common.ConsoleLog;
-import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.Version;
+import shoal.codec.base.Endpoint;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.config.ProfileReader;
-import shoal.verticles.launcher.LocalSwarm;
-import shoal.verticles.launcher.RoleProcess;
-import shoal.verticles.launcher.Signals;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.SwarmMachine;
 
-/** Serves models on this machine: a rendezvous, a node, and a coordinator for each model, all in one process. */
+/** Starts a swarm from models: a rendezvous, a node, and a coordinator for each model, all in one process. */
 @Command(
         name = "up",
-        description = "Serve models on this machine, with a chat page and the HTTP API.",
+        description =
+                "Start a swarm from a model, with a chat page, the HTTP API and an invitation for other machines.",
         mixinStandardHelpOptions = true)
 public final class UpCommand implements Callable<Integer> {
-    @Parameters(arity = "1..*", paramLabel = "MODEL", description = Models.HELP)
+    @Parameters(
+            arity = "0..*",
+            paramLabel = "MODEL",
+            description = Models.HELP + " Without one, the swarm goes on as it was.")
     private List<String> names = List.of();
 
     @Option(
-            names = "--port",
-            paramLabel = "N",
-            description = "api.port: TCP port of the page and the API (default: 8080), 0 for any free one.")
-    private @Nullable Integer port;
+            names = "--relay",
+            paramLabel = "HOST[:PORT]",
+            description = "A shoal rendezvous that all homes can reach; 'none' forgets the earlier ones.")
+    private List<String> relays = List.of();
 
     @Option(
-            names = "--store",
-            paramLabel = "DIR",
-            description = "Where the roles keep their files (default: ${DEFAULT-VALUE}).")
-    private Path store = Path.of("models_cache", "up");
+            names = "--private",
+            negatable = true,
+            description =
+                    "Keep the first and last layers here, so that no other machine sees text or token ids. The choice is remembered.")
+    private @Nullable Boolean isPrivate;
 
-    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
-    private List<String> assignments = List.of();
+    @Option(names = "--no-invitation", description = "Print no invitation, as for a service whose output is logged.")
+    private boolean withoutInvitation;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private MachineOptions machineOptions;
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -62,7 +65,53 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        checkApi();
+        MachineSettings settings = machineOptions.settings(MachineOptions.OWNER_STORE);
+        List<Endpoint> named = namedRelays(settings);
+        Optional<SwarmBook> before = SwarmBook.open(settings.store());
+        if (before.isPresent() && !before.get().isOwner()) {
+            throw new ProfileException(settings.store() + " belongs to a member of \""
+                    + before.get().roster().charter().name()
+                    + "\", and a swarm has one owner. Leave that swarm first (shoal leave), or pass --store DIR.");
+        }
+        @Nullable Charter earlier = before.map(book -> book.roster().charter()).orElse(null);
+        try (SeedLinks seeds = names.isEmpty()
+                ? SeedLinks.again(settings.store(), earlier == null ? List.of() : earlier.models())
+                : link(settings.store())) {
+            MachineOptions.quietUntilSignal(() -> {});
+            Charter charter = charter(settings, seeds, named, earlier);
+            SwarmBook book = before.isPresent()
+                    ? SwarmBook.open(settings.store()).orElseThrow()
+                    : SwarmBook.found(settings.store(), charter, settings.machineName());
+            new SwarmOwner(book).amend(_ -> charter);
+            try (var machine = new SwarmMachine(settings, book)) {
+                try {
+                    System.out.println("starting \"" + charter.name() + "\""
+                            + (charter.isPrivate() ? ", a private swarm" : "") + " …");
+                    machine.startAsOwner(seeds.folder(), seeds.projectors());
+                    new OwnerConsole(machine, book, !withoutInvitation).start();
+                    machine.run();
+                } finally {
+                    MachineOptions.silenceLog();
+                }
+            }
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    private List<Endpoint> namedRelays(MachineSettings settings) {
+        List<Endpoint> named = Stream.concat(
+                        relays.stream().filter(each -> !each.equals("none")).map(Profile.Relay::address),
+                        settings.profile().relay().relays().stream())
+                .distinct()
+                .toList();
+        if (named.size() > SwarmMachine.MAX_NAMED_RELAYS) {
+            throw new ProfileException(
+                    named.size() + " relays are named, allowed are " + SwarmMachine.MAX_NAMED_RELAYS + ".");
+        }
+        return named;
+    }
+
+    private SeedLinks link(Path store) throws IOException, InterruptedException {
         if (projectorOptions.isNamed() && names.size() > 1) {
             throw new ProfileException(
                     "--mmproj goes with one model. With several, put each projector beside its model.");
@@ -76,93 +125,21 @@ public final class UpCommand implements Callable<Integer> {
                 projectors.put(files.getLast(), projector);
             }
         }
-        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
-            ConsoleLog.setLevel("warn");
-        }
-        for (String signal : List.of("INT", "TERM")) {
-            Signals.on(signal, () -> {
-                silenceLog();
-                Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
-            });
-        }
-        try (SeedLinks seeds = SeedLinks.create(store, files, projectors);
-                var swarm = new LocalSwarm(store, "shoal " + Version.number())) {
-            try {
-                serve(swarm, seeds);
-            } finally {
-                silenceLog();
-            }
-        }
-        return CommandLine.ExitCode.OK;
+        return SeedLinks.create(store, files, projectors);
     }
 
-    /** Refuses wrong settings before a model is downloaded. */
-    private void checkApi() {
-        var reader = new ProfileReader();
-        apply(reader);
-        Profile.Api api = reader.read().api();
-        if (!api.enabled()) {
-            throw new ProfileException("up needs api.enabled. Leave that key out.");
-        }
-        api.allowedOrigins();
-        try {
-            new ServerSocket(api.port(), 1, InetAddress.getByName(api.host())).close();
-        } catch (IOException taken) {
-            throw new ProfileException("TCP " + api.host() + ":" + api.port() + " cannot be used: " + taken.getMessage()
-                    + ". Choose another with --port N, 0 for any free one.");
-        }
-    }
-
-    /** Each role would report the end of the others as a loss. */
-    private static void silenceLog() {
-        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
-    }
-
-    private void serve(LocalSwarm swarm, SeedLinks seeds) throws IOException, InterruptedException {
-        System.out.println("starting …");
-        List<RoleProcess> coordinators = start(swarm, seeds);
-        String api = Objects.requireNonNull(coordinators.getFirst().api());
-        String page = api.substring(0, api.lastIndexOf('/'));
-        System.out.printf(
-                Locale.ROOT,
-                "%n  chat in a browser      %s%n  OpenAI's clients       %s%n  Anthropic's, Ollama's  %s%n%n",
-                page,
-                api,
-                page);
-        for (RoleProcess coordinator : coordinators) {
-            System.out.println("ready: " + ErrorLine.printable(swarm.awaitServing(coordinator)));
-        }
-        System.out.println("More nodes can join with --bootstrap " + swarm.bootstrap() + ". Ctrl-C ends it.");
-        swarm.awaitFailure();
-    }
-
-    private List<RoleProcess> start(LocalSwarm swarm, SeedLinks seeds) throws IOException, InterruptedException {
-        String folder = seeds.folder().toString();
-        swarm.start(Role.RENDEZVOUS, "rendezvous", reader -> {
-            reader.option("MODEL", "store.seedDirectory", folder);
-            apply(reader);
-        });
-        swarm.start(Role.NODE, "node", reader -> {
-            reader.option("MODEL", "store.lookIn", List.of(folder));
-            apply(reader);
-        });
-        var coordinators = new ArrayList<RoleProcess>();
-        for (String model : seeds.names()) {
-            coordinators.add(swarm.start(Role.COORDINATOR, "coordinator" + coordinators.size(), reader -> {
-                reader.option("MODEL", "coordinator.model", model);
-                reader.option(
-                        "--mmproj", "coordinator.mmproj", seeds.projectors().getOrDefault(model, ProjectorNames.NONE));
-                apply(reader);
-                if (!coordinators.isEmpty()) {
-                    reader.set("api.host=127.0.0.1").set("api.port=0"); // The first one forwards to it.
-                }
-            }));
-        }
-        return coordinators;
-    }
-
-    private void apply(ProfileReader reader) {
-        RoleCommand.option(reader, "--port", "api.port", port);
-        assignments.forEach(reader::set);
+    /** What the command line leaves open stays as it was. */
+    private Charter charter(MachineSettings settings, SeedLinks seeds, List<Endpoint> named, @Nullable Charter earlier)
+            throws IOException {
+        return new Charter(
+                earlier != null && machineOptions.name() == null
+                        ? earlier.name()
+                        : Member.nameOf(settings.machineName()),
+                settings.profile().cluster().name(),
+                isPrivate != null ? isPrivate : earlier != null && earlier.isPrivate(),
+                earlier == null ? List.of() : earlier.addresses(),
+                earlier != null && relays.isEmpty() && named.isEmpty() ? earlier.relays() : named,
+                seeds.names(),
+                seeds.bytes());
     }
 }

@@ -1,0 +1,107 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerResponse;
+import java.nio.ByteBuffer;
+import java.util.function.IntPredicate;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.peer.FrameStream;
+
+/** One request that another coordinator answers. */
+final class HandedOn {
+    private final HttpServerResponse response;
+    private final FrameStream stream;
+    private final IntPredicate wanted;
+    private final Promise<Boolean> taken;
+    private boolean over;
+
+    HandedOn(HttpServerResponse response, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
+        this.response = response;
+        this.stream = stream;
+        this.wanted = wanted;
+        this.taken = taken;
+    }
+
+    boolean isOver() {
+        return over;
+    }
+
+    /** Gives the coordinator up before its connection has timed out. */
+    void abandon() {
+        if (!taken.tryFail("the coordinator of this model is gone")) {
+            broken();
+        }
+        close();
+    }
+
+    void begin(Frame.DoorAsk ask) {
+        response.closeHandler(_ -> close());
+        stream.onEnd(() -> {
+            if (!over && taken.future().isComplete()) {
+                over = true;
+                response.end();
+            }
+            stream.end();
+        });
+        stream.onClose(() -> {
+            if (taken.future().isComplete()) {
+                broken();
+            } else {
+                over = true;
+                taken.tryFail("the coordinator of this model is gone");
+            }
+        });
+        stream.onFrame(this::heard);
+        stream.send(ask);
+        if (response.closed()) {
+            close();
+        }
+    }
+
+    private void heard(Frame frame) {
+        switch (frame) {
+            case Frame.DoorHead(int status, String type) -> {
+                if (!wanted.test(status)) {
+                    taken.tryComplete(false);
+                    close();
+                    return;
+                }
+                response.setStatusCode(status).setChunked(true);
+                if (!type.isEmpty()) {
+                    response.putHeader("Content-Type", type);
+                }
+                taken.tryComplete(true);
+            }
+            case Frame.DoorBytes(ByteBuffer bytes) -> {
+                if (!over) {
+                    response.write(Buffer.buffer(Frame.copy(bytes)));
+                    if (response.writeQueueFull()) {
+                        stream.pause();
+                        response.drainHandler(_ -> stream.resume());
+                    }
+                }
+            }
+            case Frame.Refused(ErrorCode code, String why) -> {
+                taken.tryFail(why);
+                close();
+            }
+            default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door's answer has no " + frame.type());
+        }
+    }
+
+    /** The client is gone, or will be told by another one. */
+    private void close() {
+        over = true;
+        stream.reset();
+    }
+
+    /** In the middle: the client sees that it is not whole. */
+    private void broken() {
+        if (!over) {
+            over = true;
+            response.reset();
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import shoal.verticles.swarm.Orders;
+
+/** Ends this machine's own membership. */
+@Command(
+        name = "leave",
+        description = "Leave the swarm that this machine has joined; others take its layers over first.",
+        mixinStandardHelpOptions = true)
+public final class LeaveCommand implements Callable<Integer> {
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException {
+        SwarmStoreOption.Found found = store.find(MachineOptions.MEMBER_STORE, MachineOptions.OWNER_STORE);
+        String name = found.book().roster().charter().name();
+        if (found.book().isOwner()) {
+            throw new IOException("this machine owns \"" + name
+                    + "\" and cannot leave it. Ctrl-C stops shoal up; to end the swarm, remove its members and delete "
+                    + found.store() + ".");
+        }
+        boolean told = found.running()
+                && found.give(Orders.order("leave")).path("owner_told").asBoolean();
+        found.book().end();
+        System.out.println("This machine has left \"" + name + "\"; the model's files stay in " + found.store() + "."
+                + (told
+                        ? ""
+                        : " The owner was not told, and takes it off the list with: shoal remove "
+                                + found.book().name()));
+        return CommandLine.ExitCode.OK;
+    }
+}

@@ -1,0 +1,147 @@
+package shoal.verticles.cli.swarm;
+
+import ch.qos.logback.classic.LoggerContext;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
+import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.Version;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.Signals;
+import shoal.verticles.swarm.MachineSettings;
+
+/** The options that {@code up} and {@code join} share. */
+final class MachineOptions {
+    static final Path OWNER_STORE = Path.of("models_cache", "up");
+    static final Path MEMBER_STORE = Path.of("models_cache", "join");
+
+    private static final int API_PORTS_TRIED = 20;
+
+    @Option(
+            names = "--port",
+            paramLabel = "N",
+            description =
+                    "api.port: TCP port of the page and the API (default: 8080, or the next free one), 0 for any.")
+    private @Nullable Integer port;
+
+    @Option(
+            names = "--store",
+            paramLabel = "DIR",
+            description = "Where keys, roster and files lie (default: models_cache/up or models_cache/join).")
+    private @Nullable Path store;
+
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "What the others call this machine, and with up the swarm (default: the host's name).")
+    private @Nullable String name;
+
+    @Option(
+            names = "--listen-addr",
+            paramLabel = "HOST",
+            description =
+                    "quic.host: the address to listen on (default: all); 127.0.0.1 keeps the swarm on this machine.")
+    private @Nullable String listenAddress;
+
+    @Option(
+            names = "--advertise-addr",
+            paramLabel = "HOST",
+            description =
+                    "quic.advertise: a further address to tell others, such as that of a router that forwards the UDP port.")
+    private @Nullable String advertisedAddress;
+
+    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
+    private List<String> assignments = List.of();
+
+    Path store(Path otherwise) {
+        return store == null ? otherwise : store;
+    }
+
+    @Nullable String name() {
+        return name;
+    }
+
+    /** Refuses wrong settings before anything is downloaded or redeemed. */
+    MachineSettings settings(Path otherwise) throws IOException {
+        var checked = new MachineSettings(
+                store(otherwise), "shoal " + Version.number(), name == null ? hostName() : name, this::apply);
+        Profile.Api api = checked.profile().api();
+        if (!api.enabled()) {
+            throw new ProfileException("up and join need api.enabled. Leave that key out.");
+        }
+        api.allowedOrigins();
+        int free = freeApiPort(api);
+        return new MachineSettings(checked.store(), checked.software(), checked.machineName(), reader -> {
+            apply(reader);
+            reader.option("--port", "api.port", free);
+        });
+    }
+
+    private int freeApiPort(Profile.Api api) {
+        boolean isChosen = port != null || assignments.stream().anyMatch(each -> each.startsWith("api.port="));
+        for (int next = api.port(); ; next++) {
+            try {
+                new ServerSocket(next, 1, InetAddress.getByName(api.host())).close();
+                return next;
+            } catch (IOException taken) {
+                if (isChosen || next >= api.port() + API_PORTS_TRIED) {
+                    throw new ProfileException("TCP " + api.host() + ":" + api.port() + " cannot be used: "
+                            + taken.getMessage() + ". Choose another with --port N, 0 for any free one.");
+                }
+            }
+        }
+    }
+
+    private void apply(ProfileReader reader) {
+        RoleCommand.option(reader, "--port", "api.port", port);
+        RoleCommand.option(reader, "--listen-addr", "quic.host", listenAddress);
+        RoleCommand.option(
+                reader,
+                "--advertise-addr",
+                "quic.advertise",
+                advertisedAddress == null ? null : List.of(advertisedAddress));
+        assignments.forEach(reader::set);
+    }
+
+    /** Java's own way to the name asks DNS, which may take seconds or fail. */
+    private static String hostName() throws IOException {
+        Path linux = Path.of("/proc/sys/kernel/hostname");
+        try {
+            String full = Files.isReadable(linux)
+                    ? Files.readString(linux)
+                    : InetAddress.getLocalHost().getHostName();
+            return full.replaceFirst("(?s)\\..*", "").strip();
+        } catch (UnknownHostException unnamed) {
+            return "machine";
+        }
+    }
+
+    /** Keeps the terminal to what the user needs, and ends without a report of each role's loss on Ctrl-C. */
+    static void quietUntilSignal(Runnable atSignal) {
+        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+            ConsoleLog.setLevel("warn");
+        }
+        for (String signal : List.of("INT", "TERM")) {
+            Signals.on(signal, () -> {
+                silenceLog();
+                atSignal.run();
+                Runtime.getRuntime().exit(CommandLine.ExitCode.OK);
+            });
+        }
+    }
+
+    /** Each role would report the end of the others as a loss. */
+    static void silenceLog() {
+        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
+    }
+}

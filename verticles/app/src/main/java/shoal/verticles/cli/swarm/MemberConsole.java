@@ -1,0 +1,110 @@
+package shoal.verticles.cli.swarm;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.command.Command;
+import shoal.codec.command.Envelope;
+import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.membership.SwarmBook;
+
+/** Tells a member's user which layers come to the machine, and how far they are. */
+final class MemberConsole {
+    /** The first line waits so long for the first layers, in order to name them. */
+    private static final Duration FIRST_LINE_DELAY = Duration.ofSeconds(3);
+
+    /** Outside a terminal no line can be redrawn, so progress is told at this interval. */
+    private static final Duration LOGGED_INTERVAL = Duration.ofSeconds(10);
+
+    private final SwarmBook book;
+    private final boolean redraws = StatusText.isTerminal();
+    private final Map<Integer, LayerRange> layers = new HashMap<>();
+    private final CountDownLatch heard = new CountDownLatch(1);
+    private String state = "";
+    private boolean begun;
+    private boolean lineIsOpen;
+    private long toldAtNanos = System.nanoTime();
+
+    MemberConsole(SwarmBook book) {
+        this.book = book;
+    }
+
+    void listen(CommandBus bus) {
+        bus.listen(Addresses.LOADING, this::loading);
+        bus.onBroadcast(text -> {
+            Envelope.Request said = EnvelopeCodec.readRequest(text);
+            if (said.from().equals(book.machine().toHex())) {
+                heard(said.command());
+            }
+        });
+    }
+
+    private synchronized void loading(Command.LoadShard load) {
+        if (load.layers() != null) {
+            layers.put(load.shardId(), load.layers());
+        }
+    }
+
+    private synchronized void heard(Command news) {
+        if (news instanceof Command.ShardLoaded loaded) {
+            show("layers " + text(loaded.layers()) + " are ready here", true);
+        } else if (news instanceof Command.ShardProgress progress
+                && layers.get(progress.shardId()) instanceof LayerRange range) {
+            show(
+                    "layers " + text(range) + " load here, " + amounts(progress.verifiedBytes(), progress.size())
+                            + (progress.secondsLeft() == null ? "" : ", " + progress.secondsLeft() + " s left"),
+                    false);
+        }
+    }
+
+    private void show(String line, boolean lasts) {
+        state = line;
+        heard.countDown();
+        if (!begun) {
+            return;
+        }
+        if (redraws) {
+            System.out.print("\r\u001b[K" + line + (lasts ? "\n" : ""));
+            System.out.flush();
+            lineIsOpen = !lasts;
+        } else if (lasts || System.nanoTime() - toldAtNanos > LOGGED_INTERVAL.toNanos()) {
+            toldAtNanos = System.nanoTime();
+            System.out.println(line);
+        }
+    }
+
+    /** Prints the first line. @param page null on a machine that may not ask */
+    void begin(@Nullable String page) throws InterruptedException {
+        if (book.right().includes(Right.COMPUTE)) {
+            heard.await(FIRST_LINE_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+        }
+        synchronized (this) {
+            begun = true;
+            System.out.println("joined \"" + book.roster().charter().name() + "\": "
+                    + (state.isEmpty() ? "this machine " + StatusText.duty(book.right()) : state)
+                    + (page == null ? "" : "      page and API  " + page));
+        }
+    }
+
+    synchronized void say(String line) {
+        System.out.println((lineIsOpen ? "\n" : "") + line);
+        lineIsOpen = false;
+    }
+
+    private static String text(LayerRange range) {
+        return range.first() + "–" + range.last();
+    }
+
+    private static String amounts(long done, long size) {
+        double unit = size >= 1e9 ? 1e9 : 1e6;
+        return String.format(Locale.ROOT, "%.1f of %.1f %s", done / unit, size / unit, size >= 1e9 ? "GB" : "MB");
+    }
+}

@@ -1,0 +1,30 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import shoal.verticles.swarm.Orders;
+import shoal.verticles.swarm.SwarmView;
+import tools.jackson.databind.JsonNode;
+
+/** Lists the roster. */
+@Command(name = "members", description = "List the machines of this machine's swarm.", mixinStandardHelpOptions = true)
+public final class MembersCommand implements Callable<Integer> {
+    @Option(names = "--json", description = "Print one JSON array.")
+    private boolean json;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException {
+        SwarmStoreOption.Found found = store.find();
+        JsonNode status = found.running() ? found.give(Orders.order("status")) : SwarmView.roster(found.book());
+        System.out.println(json ? status.path("members") : StatusText.members(status));
+        return CommandLine.ExitCode.OK;
+    }
+}

@@ -1,0 +1,184 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
+import shoal.codec.member.Roster;
+import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.swarm.Reach;
+import shoal.verticles.swarm.SwarmMachine;
+import shoal.verticles.swarm.SwarmView;
+import tools.jackson.databind.JsonNode;
+
+/** Tells the owner where the models run, how others join, and who comes and goes. It prints from a thread of its own. */
+final class OwnerConsole {
+    /** A model that is slow to load, or needs more machines, must not hold the invitation back. */
+    private static final Duration INVITATION_DELAY = Duration.ofSeconds(15);
+
+    private static final Duration POLL = Duration.ofSeconds(1);
+
+    private final SwarmMachine machine;
+    private final SwarmBook book;
+    private final SwarmView view;
+    private final boolean invites;
+    private final Semaphore news = new Semaphore(0);
+    private final Map<String, String> said = new HashMap<>();
+    private final Set<String> measured = new HashSet<>();
+    private Roster roster;
+    private boolean saidPage;
+    private boolean waitsForMachines;
+
+    OwnerConsole(SwarmMachine machine, SwarmBook book, boolean invites) {
+        this.machine = machine;
+        this.book = book;
+        this.invites = invites;
+        view = machine.view();
+        roster = book.roster();
+    }
+
+    void start() {
+        machine.onPipeline(news::release);
+        book.onChange(news::release);
+        Thread.ofPlatform().daemon().name("console").start(() -> {
+            try {
+                follow();
+            } catch (IOException | InterruptedException failure) {
+                System.err.println("shoal: " + ErrorLine.of(failure));
+            }
+        });
+    }
+
+    private void follow() throws IOException, InterruptedException {
+        long until = System.nanoTime() + INVITATION_DELAY.toNanos();
+        while (!tellModels(System.nanoTime() - until > 0)
+                && System.nanoTime() - until < POLL.toNanos()
+                && !waitsForMachines) {
+            news.tryAcquire(POLL.toMillis(), TimeUnit.MILLISECONDS);
+        }
+        tellPage("still starting");
+        System.out.println(
+                "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
+        if (invites) {
+            InviteCommand.print(
+                    new SwarmOwner(book)
+                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES)
+                            .text(),
+                    "24 hours, `shoal invite` makes another");
+        }
+        tellReach();
+        while (true) {
+            tellMembers();
+            news.tryAcquire(tellModels(true) ? Long.MAX_VALUE : POLL.toMillis(), TimeUnit.MILLISECONDS);
+            news.drainPermits();
+        }
+    }
+
+    private void tellReach() {
+        machine.relayTroubles().forEach(trouble -> System.out.println(ErrorLine.printable(trouble)));
+        Charter charter = book.roster().charter();
+        if (charter.relays().isEmpty()
+                && charter.addresses().stream()
+                        .allMatch(address -> address.host().startsWith("127."))) {
+            System.out.println("Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
+        } else if (charter.relays().isEmpty() && charter.addresses().stream().noneMatch(Reach::isPublic)) {
+            System.out.println(
+                    "Only this network can join: no port is open at the router. For other homes add --relay HOST, any shoal rendezvous that all can reach.");
+        }
+    }
+
+    /** Prints what has changed, and returns whether all models are ready. */
+    private boolean tellModels(boolean troubles) {
+        int ready = 0;
+        for (JsonNode model : Blocking.await(view.models())) {
+            String name = model.path("model").asString("");
+            String stages = stages(model);
+            boolean isReady = model.path("ready").asBoolean(false) && !stages.isEmpty();
+            String state = isReady
+                    ? "ready on " + stages
+                    : "not ready: " + model.path("reason").asString("").replaceFirst("^the swarm is not ready: ", "");
+            waitsForMachines |= !isReady && state.contains(" to join");
+            if (isReady) {
+                ready++;
+            }
+            if ((isReady || troubles || waitsForMachines) && !state.equals(said.put(name, state))) {
+                String line = (roster.charter().models().size() > 1 ? name + " is " : "")
+                        + state
+                        + (isReady ? speed(name) : "");
+                if (!tellPage(ErrorLine.printable(line))) {
+                    System.out.println(ErrorLine.printable(line));
+                }
+            }
+        }
+        return ready >= roster.charter().models().size();
+    }
+
+    /** Prints the line with the page's address behind it, unless that was said. */
+    private boolean tellPage(String line) {
+        if (saidPage) {
+            return false;
+        }
+        saidPage = true;
+        System.out.println(line + "      page and API  " + machine.page());
+        return true;
+    }
+
+    private String stages(JsonNode model) {
+        List<JsonNode> serving = model.path("nodes")
+                .valueStream()
+                .filter(node -> !node.path("stages").isEmpty())
+                .sorted(Comparator.comparingInt(
+                        node -> node.path("stages").path(0).path(0).asInt()))
+                .toList();
+        return serving.size() == 1
+                        && serving.getFirst()
+                                .path("id")
+                                .asString()
+                                .equals(book.machine().toHex())
+                ? "this machine alone"
+                : serving.stream()
+                        .map(node -> StatusText.name(node) + " (layers " + StatusText.layers(node.path("stages")) + ")")
+                        .collect(Collectors.joining(", "));
+    }
+
+    /** Only a model's first line has it, because a later measurement would compete with the users' requests. */
+    private String speed(String model) {
+        return !measured.add(model)
+                ? ""
+                : machine.measure(model).stream()
+                        .mapToObj(rate ->
+                                String.format(Locale.ROOT, rate < 10 ? ": %.1f tokens/s" : ": %.0f tokens/s", rate))
+                        .collect(Collectors.joining());
+    }
+
+    private void tellMembers() {
+        Roster before = roster;
+        roster = book.roster();
+        before.members().stream()
+                .filter(member -> roster.member(member.id()).isEmpty())
+                .forEach(member -> System.out.println(member.name() + " is no longer a member"));
+        for (Member member : roster.members()) {
+            Optional<Right> earlier = before.member(member.id()).map(Member::right);
+            if (!earlier.equals(Optional.of(member.right()))) {
+                System.out.println(member.name()
+                        + (earlier.isEmpty() ? " joined: it " : " now ")
+                        + StatusText.duty(member.right()));
+            }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+
+/** Ends a membership. */
+@Command(
+        name = "remove",
+        description = "Remove a machine from this machine's swarm, and withdraw the invitation that it used.",
+        mixinStandardHelpOptions = true)
+public final class RemoveCommand implements Callable<Integer> {
+    @Parameters(
+            paramLabel = "MEMBER",
+            description = "Its name, or the beginning of its id, as shoal members lists them.")
+    private String member = "";
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException {
+        JsonNode answer = store.find().give(Orders.order("remove").put("member", member));
+        System.out.println(
+                answer.path("name").asString() + " is removed, and the invitation that it used is withdrawn.");
+        return CommandLine.ExitCode.OK;
+    }
+}

@@ -1,0 +1,51 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+
+/** Shows what the swarm does now. */
+@Command(
+        name = "status",
+        description =
+                "Show this machine's swarm: who computes which layers, and by which way the machines reach each other.",
+        mixinStandardHelpOptions = true)
+public final class StatusCommand implements Callable<Integer> {
+    private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+    @Option(names = "--watch", description = "Show it anew whenever it changes, until Ctrl-C.")
+    private boolean watch;
+
+    @Option(names = "--json", description = "Print one JSON object; with --watch, one a line.")
+    private boolean json;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        try (Orders orders = store.find().orders()) {
+            String shown = "";
+            while (true) {
+                JsonNode status = orders.give(Orders.order("status"));
+                String text = json ? status.toString() : StatusText.of(status);
+                if (!text.equals(shown)) {
+                    boolean redraws = watch && !json && StatusText.isTerminal();
+                    System.out.println((redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n") + text);
+                    shown = text;
+                }
+                if (!watch) {
+                    return CommandLine.ExitCode.OK;
+                }
+                Thread.sleep(INTERVAL);
+            }
+        }
+    }
+}

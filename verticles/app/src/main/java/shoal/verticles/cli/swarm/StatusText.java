@@ -1,0 +1,161 @@
+package shoal.verticles.cli.swarm;
+
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.verticles.cli.common.ErrorLine;
+import tools.jackson.databind.JsonNode;
+
+/** Lays the JSON of {@link SwarmView} out for a terminal. Other machines wrote much of it, so all of it is made printable. */
+final class StatusText {
+    private StatusText() {}
+
+    static boolean isTerminal() {
+        return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
+    }
+
+    /** What a machine with this right does, to follow its name. */
+    static String duty(Right right) {
+        return switch (right) {
+            case COORDINATE -> "computes and stands by for the owner's machine";
+            case COMPUTE -> "computes when it is given layers";
+            case ASK -> "may ask the model";
+            case FILES, GUEST -> "hands out the model's files";
+        };
+    }
+
+    static String of(JsonNode status) {
+        var parts = new ArrayList<String>();
+        parts.add(ErrorLine.printable("\"" + status.path("swarm").asString() + "\""
+                + (status.path("private").asBoolean() ? ", private" : "")
+                + (status.path("page").isString()
+                        ? "      page and API  " + status.path("page").asString()
+                        : "")));
+        status.path("models").forEach(model -> parts.add(model(model)));
+        if (status.path("models").isEmpty() && status.path("page").isString()) {
+            parts.add("No coordinator answers yet.");
+        }
+        parts.add(members(status));
+        String links = links(status);
+        if (!links.isEmpty()) {
+            parts.add(links);
+        }
+        return String.join("\n\n", parts);
+    }
+
+    private static String model(JsonNode model) {
+        int requests = model.path("generations").asInt();
+        String head = ErrorLine.printable(model.path("model").asString("") + ": "
+                + (model.path("ready").asBoolean()
+                        ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
+                        : model.path("reason").asString("")));
+        List<List<String>> rows = model.path("nodes")
+                .valueStream()
+                .filter(node -> node.path("role").asString().equals(Role.NODE.text()))
+                .sorted(Comparator.<JsonNode>comparingInt(
+                                node -> node.path("stages").path(0).path(0).asInt(Integer.MAX_VALUE))
+                        .thenComparing(StatusText::name))
+                .map(node -> {
+                    boolean serves = !node.path("stages").isEmpty();
+                    JsonNode layers = node.path(serves ? "stages" : "layers");
+                    String state = node.path("state").asString();
+                    return List.of(
+                            "  " + name(node),
+                            state.equals("standby") ? "spare" : state,
+                            layers.isEmpty() ? "" : "layers " + layers(layers));
+                })
+                .toList();
+        return rows.isEmpty() ? head : head + "\n" + table(rows);
+    }
+
+    static String members(JsonNode status) {
+        var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE")));
+        for (JsonNode member : status.path("members")) {
+            String state = name(member).equals(status.path("machine").asString())
+                    ? "this machine"
+                    : !member.has("online") ? "unknown" : member.path("online").asBoolean() ? "online" : "offline";
+            rows.add(List.of(
+                    name(member),
+                    member.path("id").asString().substring(0, 8),
+                    member.path("role").asString(),
+                    state));
+        }
+        return table(rows);
+    }
+
+    /** One row for each pair of machines: this machine's own links, and those that the nodes report. */
+    private static String links(JsonNode status) {
+        var rows = new TreeMap<String, List<String>>();
+        status.path("members")
+                .valueStream()
+                .filter(member -> member.has("way"))
+                .forEach(member -> link(rows, status.path("machine").asString(), name(member), member));
+        for (JsonNode model : status.path("models")) {
+            var names = new HashMap<String, String>();
+            model.path("nodes").forEach(node -> names.put(node.path("id").asString(), name(node)));
+            for (JsonNode node : model.path("nodes")) {
+                node.path("ways")
+                        .forEach(way ->
+                                link(rows, name(node), names.get(way.path("to").asString()), way));
+            }
+        }
+        return rows.isEmpty()
+                ? ""
+                : table(Stream.concat(Stream.of(List.of("LINK", "WAY", "WHY")), rows.values().stream())
+                        .toList());
+    }
+
+    private static void link(Map<String, List<String>> rows, String from, @Nullable String to, JsonNode way) {
+        if (to != null && !from.equals(to)) {
+            String pair = from.compareTo(to) < 0 ? from + " – " + to : to + " – " + from;
+            rows.putIfAbsent(
+                    pair,
+                    List.of(pair, way.path("way").asString(), way.path("why").asString()));
+        }
+    }
+
+    /** A node that joined with a profile has no name. */
+    static String name(JsonNode machine) {
+        String name = machine.path("name").asString("");
+        return name.isEmpty() ? machine.path("id").asString().substring(0, 8) : name;
+    }
+
+    /** Neighbouring ranges are told as one. */
+    static String layers(JsonNode ranges) {
+        var all = new BitSet();
+        ranges.forEach(range -> all.set(range.path(0).asInt(), range.path(1).asInt() + 1));
+        var text = new StringJoiner(", ");
+        for (int first = all.nextSetBit(0); first >= 0; first = all.nextSetBit(all.nextClearBit(first))) {
+            int last = all.nextClearBit(first) - 1;
+            text.add(first == last ? String.valueOf(first) : first + "–" + last);
+        }
+        return text.toString();
+    }
+
+    private static String table(List<List<String>> rows) {
+        int[] widths = IntStream.range(0, rows.getFirst().size())
+                .map(column -> rows.stream()
+                        .mapToInt(row -> row.get(column).length())
+                        .max()
+                        .orElse(0))
+                .toArray();
+        return rows.stream()
+                .map(row -> IntStream.range(0, widths.length)
+                        .mapToObj(column -> row.get(column)
+                                + " ".repeat(widths[column] - row.get(column).length()))
+                        .collect(Collectors.joining("  ")))
+                .map(line -> ErrorLine.printable(line.stripTrailing()))
+                .collect(Collectors.joining("\n"));
+    }
+}

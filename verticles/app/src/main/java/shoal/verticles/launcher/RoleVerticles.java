@@ -1,0 +1,146 @@
+package shoal.verticles.launcher;
+
+import io.vertx.core.Deployable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.verticles.api.ApiVerticle;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.command.CommandVerticle;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.coordinator.CoordinatorVerticle;
+import shoal.verticles.dht.DhtVerticle;
+import shoal.verticles.fileserver.FileServerVerticle;
+import shoal.verticles.guard.GuardVerticle;
+import shoal.verticles.inferencestage.InferenceStageVerticle;
+import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.piecefetcher.PieceFetcherVerticle;
+import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.projector.ProjectorVerticle;
+import shoal.verticles.push.PushVerticle;
+import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.shardloader.ShardLoaderVerticle;
+import shoal.verticles.store.ShardStore;
+
+/**
+ * Which verticles a role runs.
+ *
+ * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
+ * @param book null in a cluster without invitations
+ */
+record RoleVerticles(
+        Profile profile,
+        Role role,
+        String software,
+        QuicEndpoint quic,
+        CommandBus bus,
+        ShardStore files,
+        @Nullable StageHost stages,
+        @Nullable SwarmBook book) {
+    private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
+    private static final int MIN_KEY_LENGTH = 16;
+
+    /** In the order in which they start. */
+    List<Deployable> all() {
+        List<Endpoint> bootstrap = profile.bootstrapEndpoints();
+        var all = new ArrayList<Deployable>();
+        all.add(new DhtVerticle(
+                quic,
+                bus,
+                bootstrap,
+                profile.cluster().name(),
+                role,
+                book == null ? InstantSource.system() : book.clock()));
+        if (role != Role.COORDINATOR) {
+            all.add(new PieceServerVerticle(quic, files, bus, profile));
+        }
+        Integer httpPort = profile.upload().httpPort();
+        if (httpPort != null && role != Role.COORDINATOR) {
+            all.add(new FileServerVerticle(
+                    files, bus, profile.upload(), profile.upload().httpHost(), httpPort));
+        }
+        if (role == Role.RENDEZVOUS) { // where nobody may push, it says which key would have to be allowed
+            all.add(new PushVerticle(quic, files, bus, profile));
+        }
+        if (role != Role.RENDEZVOUS) {
+            all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
+        }
+        if (stages != null) {
+            all.add(quic.beside(new InferenceStageVerticle(quic, bus, profile, stages)));
+            all.add(new ShardLoaderVerticle(quic, bus, profile, files));
+            all.add(new ProjectorVerticle(quic, bus, profile, files));
+        }
+        all.add(new CommandVerticle(quic, bus, profile, role, files, machine(), software));
+        if (role == Role.COORDINATOR || stages != null) {
+            all.add(new GuardVerticle(quic, bus, profile, role));
+        }
+        if (role == Role.COORDINATOR) {
+            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile)));
+        }
+        return all;
+    }
+
+    /** A coordinator's HTTP server, or the gateway of a member that may ask; it starts after {@link #all}. */
+    @Nullable ApiVerticle api() {
+        if (!profile.api().enabled()) {
+            return null;
+        }
+        if (role == Role.COORDINATOR) {
+            return new ApiVerticle(quic, bus, profile, apiKey());
+        }
+        boolean asks = book != null && !book.isOwner() && book.right().includes(Right.ASK);
+        return asks ? ApiVerticle.gateway(quic, bus, profile, apiKey()) : null;
+    }
+
+    private CommandVerticle.Machine machine() {
+        String name = book == null ? "" : book.name();
+        return stages == null
+                ? new CommandVerticle.Machine(
+                        name, StageHost.machineMemoryBytes(), "none", List.of(), List::of, List.of())
+                : new CommandVerticle.Machine(
+                        name,
+                        stages.memoryBytes(),
+                        stages.kernelsName(),
+                        StageHost.devices(),
+                        stages::speeds,
+                        StageHost.architectures());
+    }
+
+    private @Nullable String apiKey() {
+        String file = profile.api().keyFile();
+        if (file == null) {
+            if (!profile.api().isLoopback()) {
+                LOG.warn(
+                        "whoever reaches {}:{} may use the model. Set api.keyFile to ask for a key.",
+                        profile.api().host(),
+                        profile.api().port());
+            }
+            return null;
+        }
+        try {
+            String key = TextFile.read(Path.of(file)).strip();
+            if (key.length() < MIN_KEY_LENGTH || key.lines().count() != 1) {
+                throw new ProfileException("api.keyFile " + file + " must hold one line of at least " + MIN_KEY_LENGTH
+                        + " characters. Make one with: head -c 32 /dev/urandom | base64 > FILE");
+            }
+            return key;
+        } catch (IOException unreadable) {
+            throw new ProfileException("api.keyFile " + file
+                    + (Files.exists(Path.of(file))
+                            ? " cannot be read: " + unreadable.getMessage()
+                            : " does not exist. Make it with: head -c 32 /dev/urandom | base64 > FILE"));
+        }
+    }
+}

@@ -1,0 +1,75 @@
+package shoal.verticles.swarm;
+
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.SocketException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.InvitationCode;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.OwnAddresses;
+
+/**
+ * What the user chose for this machine.
+ *
+ * @param store holds the swarm's roster and one store for each role
+ * @param keys is applied to the shipped profile of each role
+ */
+public record MachineSettings(Path store, String software, String machineName, Consumer<ProfileReader> keys) {
+    private static final int FIRST_NODE_PORT = 52_000;
+    private static final int NODE_PORTS = 8_000;
+    private static final int TRIES = 100;
+
+    /** The keys that all roles share. Without one of the user's, they listen on all addresses. */
+    public Profile profile() {
+        var reader = new ProfileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
+        keys.accept(reader);
+        return reader.read();
+    }
+
+    /** Where others are told to reach a role that listens on this port. */
+    public List<Endpoint> addresses(int port) throws IOException {
+        Profile profile = profile();
+        var local = new Endpoint(new OwnAddresses(profile).local(), port);
+        return Stream.concat(
+                        profile.quic().advertised().stream().map(told -> new Endpoint(told.host(), port)),
+                        Stream.of(local))
+                .distinct()
+                .limit(Contact.MAX_ENDPOINTS - 1) // A router's mapping may be added.
+                .toList();
+    }
+
+    /** Invitations name this port, so it stays the same from start to start where it can. */
+    int rendezvousPort() throws IOException {
+        return freeFrom(profile().quic().port());
+    }
+
+    /** The port follows from the key: it survives a restart, and two members on one machine get different ones. */
+    int nodePort(NodeId machine) throws IOException {
+        int spread = machine.hash().byteAt(0) << 8 | machine.hash().byteAt(1);
+        int chosen = profile().quic().port();
+        return freeFrom(chosen == 0 ? 0 : FIRST_NODE_PORT + spread % NODE_PORTS);
+    }
+
+    private int freeFrom(int first) throws IOException {
+        String host = profile().quic().host();
+        for (int port = first; ; port++) {
+            try (var socket = new DatagramSocket(port, InetAddress.getByName(host))) {
+                return socket.getLocalPort();
+            } catch (SocketException taken) {
+                if (port >= Math.min(65_535, first + TRIES)) {
+                    throw new ProfileException("UDP " + host + ":" + first + " cannot be used: " + taken.getMessage()
+                            + ". Name an address of this machine with --listen-addr, or leave that option out.");
+                }
+            }
+        }
+    }
+}

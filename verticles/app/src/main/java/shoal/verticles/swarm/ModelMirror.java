@@ -1,0 +1,88 @@
+package shoal.verticles.swarm;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Brings the swarm's whole models to a machine that is to hand them out: the standby, which replaces the rendezvous when the owner's
+ * machine is gone, and a member that was invited for files alone. One event loop.
+ */
+final class ModelMirror extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(ModelMirror.class);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    /** The layers that this node is to compute come first, so the mirror waits until no fetch has moved for so long. */
+    private static final Duration QUIET = Duration.ofSeconds(2);
+
+    private static final Duration RETRY = Duration.ofSeconds(30);
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final SwarmBook book;
+    private final Set<String> whole = new HashSet<>();
+    private long notBeforeNanos = System.nanoTime() + QUIET.toNanos();
+    private boolean fetching;
+
+    ModelMirror(Peers peers, CommandBus bus, SwarmBook book) {
+        this.peers = peers;
+        this.bus = bus;
+        this.book = book;
+    }
+
+    @Override
+    public Future<?> start() {
+        bus.listen(Addresses.FETCH_PROGRESS, _ -> notBeforeNanos = System.nanoTime() + QUIET.toNanos());
+        vertx.setPeriodic(QUIET.toMillis() / 2, _ -> look());
+        return Future.succeededFuture();
+    }
+
+    private void look() {
+        List<String> models = book.roster().charter().models();
+        boolean mirrors = book.right() == Right.COORDINATE || book.right() == Right.FILES;
+        if (!mirrors || fetching || whole.containsAll(models) || System.nanoTime() - notBeforeNanos < 0) {
+            return;
+        }
+        fetching = true;
+        peers.connect(book.owner())
+                .compose(owner -> owner.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
+                .compose(answer -> Future.all(((Frame.FileList) answer)
+                        .files().stream()
+                                .filter(file -> models.stream()
+                                        .anyMatch(model -> file.name().equals(model)
+                                                || file.name().equals(ProjectorNames.forModel(model))))
+                                .map(this::fetch)
+                                .toList()))
+                .onComplete(done -> {
+                    fetching = false;
+                    notBeforeNanos = System.nanoTime() + (done.failed() ? RETRY : QUIET).toNanos();
+                });
+    }
+
+    private Future<?> fetch(Frame.FileEntry file) {
+        return bus.ask(
+                        Addresses.FETCH,
+                        new Local.FetchFile(
+                                file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null))
+                .onSuccess(_ -> {
+                    if (whole.add(file.name())) {
+                        LOG.info("{} is whole here, and is handed out", file.name());
+                    }
+                })
+                .onFailure(failure -> LOG.warn("{} is not whole here yet: {}", file.name(), failure.getMessage()));
+    }
+}

@@ -1,0 +1,92 @@
+package shoal.verticles.swarm;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.MembershipVerticle;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Carries out what this machine's user asks with {@code status}, {@code members}, {@code invite}, {@code remove} and {@code leave}. */
+final class OrderDesk extends VerticleBase {
+    private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(5);
+
+    /** The process ends with the membership, so the answer gets a head start. */
+    private static final Duration LAST_ANSWER = Duration.ofMillis(300);
+
+    private final RoleProcess.Running node;
+    private final SwarmBook book;
+    private final SwarmView view;
+    private final Departure departure;
+
+    OrderDesk(RoleProcess.Running node, SwarmBook book, SwarmView view, Departure departure) {
+        this.node = node;
+        this.book = book;
+        this.view = view;
+        this.departure = departure;
+    }
+
+    @Override
+    public Future<?> start() {
+        node.bus()
+                .answerLocally(
+                        Addresses.ORDER,
+                        text -> carryOut(JsonMapper.shared().readTree(text)).map(JsonNode::toString));
+        return Future.succeededFuture();
+    }
+
+    private Future<ObjectNode> carryOut(JsonNode order) {
+        ObjectNode answer = JsonMapper.shared().createObjectNode();
+        return switch (order.path("order").asString("")) {
+            case "status" -> view.status();
+            case "invite" ->
+                vertx.executeBlocking(() -> answer.put(
+                        "code",
+                        new SwarmOwner(book)
+                                .invite(
+                                        Right.valueOf(order.path("right").asString()),
+                                        Duration.ofSeconds(order.path("seconds").asLong()),
+                                        order.path("uses").asInt())
+                                .text()));
+            case "remove" ->
+                vertx.executeBlocking(() -> answer.put(
+                        "name",
+                        new SwarmOwner(book)
+                                .remove(order.path("member").asString())
+                                .name()));
+            case "leave" -> leave().map(told -> answer.put("owner_told", told));
+            default ->
+                Future.failedFuture(
+                        "the running Shoal does not know this order. Start it again, so that both are of one version.");
+        };
+    }
+
+    /** Others take the layers over first, so that no answer waits. Completes with whether the owner has heard of it. */
+    private Future<Boolean> leave() {
+        departure.begin();
+        return node.bus()
+                .ask(Addresses.LEAVE, new Local.Leave())
+                .transform(_ -> node.peers()
+                        .connect(book.owner())
+                        .compose(owner -> owner.ask(StreamKind.MEMBERS, MembershipVerticle.LEAVING, OWNER_TIMEOUT))
+                        .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                .map(true)
+                .otherwise(false)
+                .onComplete(_ -> vertx.setTimer(
+                        LAST_ANSWER.toMillis(),
+                        _ -> vertx.executeBlocking(() -> {
+                                    book.end();
+                                    return null;
+                                })
+                                .onComplete(_ -> departure.answered())));
+    }
+}

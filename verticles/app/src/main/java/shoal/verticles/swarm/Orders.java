@@ -1,0 +1,76 @@
+package shoal.verticles.swarm;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.quic.QuicEndpoint;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Gives an order to the {@code up} or {@code join} that has a store open. The machine's key proves that it comes from its user. */
+public final class Orders implements AutoCloseable {
+    /** Leaving waits for the hand-over, which {@code cluster.drainSeconds} bounds. */
+    private static final Duration PATIENCE = Duration.ofHours(25);
+
+    private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
+    private final QuicEndpoint endpoint;
+    private final Endpoint target;
+
+    /** @throws IOException if nothing runs there */
+    public Orders(Path store, String software) throws IOException {
+        target = RunningNote.read(store.resolve("node"))
+                .orElseThrow(() -> new IOException("nothing runs in " + store + "."))
+                .quic();
+        endpoint = Blocking.await(QuicEndpoint.open(
+                vertx,
+                SwarmBook.machineKey(store),
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, software, QuicEndpoint.PROTOCOL)));
+    }
+
+    public static boolean isRunning(Path store) throws IOException {
+        return RunningNote.read(store.resolve("node")).isPresent();
+    }
+
+    public static ObjectNode order(String name) {
+        return JsonMapper.shared().createObjectNode().put("order", name);
+    }
+
+    /** Blocks until it is carried out. @throws IOException with the process's reason if it is not */
+    public JsonNode give(ObjectNode order) throws IOException {
+        try {
+            Frame answer = Blocking.await(endpoint.connect(target)
+                    .compose(peer -> peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), PATIENCE)));
+            return JsonMapper.shared().readTree(((Frame.Order) answer).json());
+        } catch (PeerRefusedException refused) {
+            throw new IOException(
+                    switch (refused.code()) {
+                        case NOT_READY, UNSUPPORTED -> "this machine's swarm is still starting. Try again in a moment.";
+                        case LOST -> "this machine's shoal up or shoal join does not answer any more.";
+                        default -> withoutSender(refused);
+                    },
+                    refused);
+        }
+    }
+
+    /** A refusal begins with the role and address of who refuses, which tell the user nothing here. */
+    static String withoutSender(PeerRefusedException refused) {
+        return String.valueOf(refused.getMessage()).replaceFirst("^\\w+ [0-9a-f]{8} .*?: (?=\\D)", "");
+    }
+
+    @Override
+    public void close() {
+        Blocking.close(endpoint, vertx);
+    }
+}
