@@ -294,7 +294,15 @@ class HouseTest {
                 "verticles.identity",
                 "verticles.peer",
                 "verticles.quic");
-        may("verticles.swarm", "bridge.vision", "codec.base", "codec.command", "codec.member", "codec.wire");
+        may("verticles.cli.swarm", "verticles.lan");
+        may(
+                "verticles.swarm",
+                "verticles.lan",
+                "bridge.vision",
+                "codec.base",
+                "codec.command",
+                "codec.member",
+                "codec.wire");
         may("verticles.cli.swarm", "verticles.membership", "verticles.swarm", "codec.command", "codec.member");
         may("verticles.cli.common", "codec.member");
         may(

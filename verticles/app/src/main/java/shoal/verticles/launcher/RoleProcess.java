@@ -359,7 +359,7 @@ public final class RoleProcess {
     private void warnIfNobodyCanJoin(OwnAddresses.Choice own) {
         if (book == null && own.bind().isLoopbackAddress() && !profile.quic().isLoopback()) {
             LOG.warn(
-                    "QUIC listens on {}, but the cluster's bus on {} only: other machines can fetch files here, and cannot join. {}",
+                    "QUIC listens on {}, but the cluster's bus on {} only: other machines can fetch files and use a relay here, and cannot join. {}",
                     profile.quic().host(),
                     OwnAddresses.text(own.bind()),
                     profile.cluster().secretFile() == null

@@ -34,11 +34,13 @@ final class ModelMirror extends VerticleBase {
     private final Peers peers;
     private final CommandBus bus;
     private final SwarmBook book;
+    private final Runnable done;
     private final Set<String> whole = new HashSet<>();
     private long notBeforeNanos = System.nanoTime() + QUIET.toNanos();
     private boolean fetching;
 
-    ModelMirror(Peers peers, CommandBus bus, SwarmBook book) {
+    ModelMirror(Peers peers, CommandBus bus, SwarmBook book, Runnable done) {
+        this.done = done;
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -67,9 +69,9 @@ final class ModelMirror extends VerticleBase {
                                                 || file.name().equals(ProjectorNames.forModel(model))))
                                 .map(this::fetch)
                                 .toList()))
-                .onComplete(done -> {
+                .onComplete(result -> {
                     fetching = false;
-                    notBeforeNanos = System.nanoTime() + (done.failed() ? RETRY : QUIET).toNanos();
+                    notBeforeNanos = System.nanoTime() + (result.failed() ? RETRY : QUIET).toNanos();
                 });
     }
 
@@ -79,8 +81,10 @@ final class ModelMirror extends VerticleBase {
                         new Local.FetchFile(
                                 file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null))
                 .onSuccess(_ -> {
-                    if (whole.add(file.name())) {
-                        LOG.info("{} is whole here, and is handed out", file.name());
+                    if (whole.add(file.name())
+                            && book.roster().charter().models().contains(file.name())
+                            && whole.containsAll(book.roster().charter().models())) {
+                        done.run();
                     }
                 })
                 .onFailure(failure -> LOG.warn("{} is not whole here yet: {}", file.name(), failure.getMessage()));

@@ -32,12 +32,10 @@ public final class Redemption {
     /**
      * Blocks until the owner has answered, and keeps the membership in the store.
      *
-     * @param nearby addresses at which the local network has the swarm
      * @param standsBy whether this machine offers to take over from the owner's
      * @throws IOException with cause and remedy if the owner cannot be reached, or refuses
      */
-    public static SwarmBook redeem(
-            InvitationCode code, List<Endpoint> nearby, boolean standsBy, MachineSettings settings) throws IOException {
+    public static SwarmBook redeem(InvitationCode code, boolean standsBy, MachineSettings settings) throws IOException {
         Identity key = SwarmBook.machineKey(settings.store());
         List<Endpoint> own = settings.addresses(settings.nodePort(key.nodeId()));
         long room = standsBy ? Files.getFileStore(settings.store()).getUsableSpace() : 0;
@@ -47,9 +45,7 @@ public final class Redemption {
                 room,
                 own.stream().anyMatch(Reach::isPublic),
                 own);
-        List<Endpoint> hints = Stream.concat(nearby.stream(), code.addresses().stream())
-                .distinct()
-                .toList();
+
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
         QuicEndpoint endpoint = Blocking.await(QuicEndpoint.open(
                 vertx,
@@ -58,7 +54,7 @@ public final class Redemption {
                         null, List.of(), Role.CLIENT, "", null, settings.software(), QuicEndpoint.PROTOCOL)));
         try {
             awaitRelays(endpoint, code.relays());
-            PeerConnection owner = connect(endpoint, code, hints);
+            PeerConnection owner = connect(endpoint, code, settings);
             return SwarmBook.admitted(settings.store(), owner.id(), (Frame.Admitted)
                     Blocking.await(owner.ask(StreamKind.MEMBERS, wish, ASK_TIMEOUT)));
         } catch (PeerRefusedException refused) {
@@ -77,16 +73,22 @@ public final class Redemption {
         }
     }
 
-    private static PeerConnection connect(Peers peers, InvitationCode code, List<Endpoint> hints) throws IOException {
+    private static PeerConnection connect(Peers peers, InvitationCode code, MachineSettings settings)
+            throws IOException {
         try {
-            PeerConnection owner = Blocking.await(peers.connectAsGuest(Frame.copy(code.owner()), hints));
+            PeerConnection owner = Blocking.await(peers.connectAsGuest(Frame.copy(code.owner()), code.addresses())
+                    .recover(failure -> peers.vertx()
+                            .executeBlocking(() -> HomeNetwork.find(settings, code))
+                            .compose(nearby -> nearby.isEmpty()
+                                    ? Future.failedFuture(failure)
+                                    : peers.connectAsGuest(Frame.copy(code.owner()), nearby))));
             if (!code.isOf(owner.id())) {
                 throw new IllegalStateException("the transport has connected to another key than the owner's");
             }
             return owner;
         } catch (PeerRefusedException unreachable) {
             String places = Stream.concat(
-                            hints.stream().map(Endpoint::toString),
+                            code.addresses().stream().map(Endpoint::toString),
                             code.relays().stream().map(relay -> "the relay " + relay))
                     .collect(Collectors.joining(" or "));
             throw new IOException(

@@ -1,6 +1,7 @@
 package shoal.verticles.swarm;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -8,6 +9,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -53,6 +56,7 @@ public final class SwarmMachine implements AutoCloseable {
     private @Nullable RoleProcess rendezvous;
     private @Nullable RoleProcess node;
     private volatile @Nullable String api;
+    private CompletableFuture<String> router = CompletableFuture.completedFuture("");
     private final Departure left = new Departure();
 
     public SwarmMachine(MachineSettings settings, SwarmBook book) {
@@ -69,8 +73,10 @@ public final class SwarmMachine implements AutoCloseable {
      *
      * @param seeds the folder with the files of the charter's models
      * @param projectors the name of a model's projector in it, by the model's name
+     * @param mapsPort whether to ask the router for a port
      */
-    public void startAsOwner(Path seeds, Map<String, String> projectors) throws IOException, InterruptedException {
+    public void startAsOwner(Path seeds, Map<String, String> projectors, boolean mapsPort)
+            throws IOException, InterruptedException {
         int port = settings.rendezvousPort();
         List<Endpoint> addresses = settings.addresses(port);
         new SwarmOwner(book).amend(charter -> charter.withAddresses(addresses));
@@ -79,6 +85,15 @@ public final class SwarmMachine implements AutoCloseable {
                 "rendezvous",
                 port,
                 reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()));
+        Peers outward = rendezvous.running().peers();
+        Executor ownThread =
+                task -> Thread.ofPlatform().daemon().name("home network").start(task);
+        if (mapsPort) {
+            router = CompletableFuture.supplyAsync(
+                    () -> HomeNetwork.openPort(settings, port, outside -> opened(outward, outside, addresses)),
+                    ownThread);
+        }
+        ownThread.execute(() -> HomeNetwork.announce(settings, book, port));
         RoleProcess started = start(
                 Role.NODE,
                 "node",
@@ -107,8 +122,29 @@ public final class SwarmMachine implements AutoCloseable {
         takeOrders(started);
     }
 
-    /** Starts a member's node. @param listener gets its bus before anybody can give it work */
-    public void startAsMember(Consumer<CommandBus> listener) throws IOException, InterruptedException {
+    private void opened(Peers outward, Endpoint outside, List<Endpoint> inside) {
+        List<Endpoint> all = Stream.concat(Stream.of(outside), inside.stream()).toList();
+        outward.advertise(all);
+        try {
+            new SwarmOwner(book).amend(charter -> charter.withAddresses(all));
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
+        }
+    }
+
+    /** Waits for the router, and returns a clause on what it did; empty if it was not asked. */
+    public String router() {
+        return router.join();
+    }
+
+    /**
+     * Starts a member's node.
+     *
+     * @param listener gets its bus before anybody can give it work
+     * @param mirrored is told when the machine has the whole models, if it is to fetch them
+     */
+    public void startAsMember(Consumer<CommandBus> listener, Runnable mirrored)
+            throws IOException, InterruptedException {
 
         RoleProcess started = start(
                 Role.NODE,
@@ -130,7 +166,7 @@ public final class SwarmMachine implements AutoCloseable {
         api = started.api();
         started.running()
                 .deploy(new ModelMirror(
-                        started.running().peers(), started.running().bus(), book));
+                        started.running().peers(), started.running().bus(), book, mirrored));
         takeOrders(started);
     }
 
@@ -173,8 +209,10 @@ public final class SwarmMachine implements AutoCloseable {
                 role,
                 name,
                 reader -> {
-                    reader.set(
-                            "coordinator.placedFor=1"); // Layers move only where one person's answer gets faster by it.
+                    // Layers move only where one answer gets faster by it, unless the user asks for several nodes.
+                    if (shared.coordinator().nodes() == 1) {
+                        reader.set("coordinator.placedFor=1");
+                    }
                     settings.keys().accept(reader);
                     reader.option("--listen-addr", "quic.host", shared.quic().host())
                             .set("quic.port=" + port)

@@ -114,7 +114,8 @@ public final class Program implements AutoCloseable {
         return launch(name, command);
     }
 
-    private Running launch(String name, List<String> command) {
+    /** Starts any program. */
+    Running launch(String name, List<String> command) {
         assertTrue(Files.isRegularFile(JAR), JAR + " is missing; the package phase makes it");
         try {
             Path home = Files.createDirectories(directory.resolve(name));

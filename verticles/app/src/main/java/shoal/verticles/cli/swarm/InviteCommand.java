@@ -11,6 +11,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.codec.member.Roster;
+import shoal.verticles.cli.common.TerminalQr;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
@@ -94,6 +95,11 @@ public final class InviteCommand implements Callable<Integer> {
 
     /** The code goes to standard output, and never through a logger. */
     static void print(String code, String terms) {
-        System.out.println("others join with:  shoal join " + code + "    (" + terms + ")"); // QR
+        boolean draws = StatusText.isTerminal();
+        System.out.println(
+                "others join with:  shoal join " + code + "    (" + terms + (draws ? "; QR code below)" : ")"));
+        if (draws) {
+            System.out.print(TerminalQr.render(code));
+        }
     }
 }

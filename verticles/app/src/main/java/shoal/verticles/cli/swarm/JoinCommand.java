@@ -20,8 +20,10 @@ import shoal.codec.member.InvitationCode;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.store.ModelSplitter;
+import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.Redemption;
@@ -79,6 +81,7 @@ public final class JoinCommand implements Callable<Integer> {
             throw new ProfileException(
                     "another shoal join or shoal up uses " + settings.store() + ". End it, or pass --store DIR.");
         }
+        MachineOptions.quiet();
         return run(settings, membership(code, settings));
     }
 
@@ -93,7 +96,7 @@ public final class JoinCommand implements Callable<Integer> {
     private SwarmBook membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
         SwarmBook before = SwarmBook.open(settings.store()).orElse(null);
         if (before == null) {
-            return Redemption.redeem(given == null ? ask() : given, List.of(), !noStandby, settings); // NEARBY
+            return Redemption.redeem(given == null ? ask(settings) : given, !noStandby, settings);
         }
         String name = before.roster().charter().name();
         if (before.isOwner()) {
@@ -109,7 +112,7 @@ public final class JoinCommand implements Callable<Integer> {
                             + "\", and the invitation is from another owner. Leave that swarm first (shoal leave), or pass --store DIR.");
         }
         try { // The code may be for another right, or for a machine that was removed while it was off.
-            return Redemption.redeem(given, List.of(), !noStandby, settings);
+            return Redemption.redeem(given, !noStandby, settings);
         } catch (IOException notAgain) {
             System.out.println(
                     "This machine is a member already and goes on as it was, although " + ErrorLine.of(notAgain));
@@ -117,7 +120,17 @@ public final class JoinCommand implements Callable<Integer> {
         }
     }
 
-    private static InvitationCode ask() throws IOException {
+    private static InvitationCode ask(MachineSettings settings) throws IOException {
+        System.out.println("looking for swarms in this network …");
+        try {
+            List<NearbySwarms.Found> nearby = HomeNetwork.nearby(settings);
+            nearby.forEach(swarm -> System.out.println("  \"" + swarm.name() + "\" at " + swarm.address()));
+            if (nearby.isEmpty()) {
+                System.out.println("  none; an invitation leads to one in another network too");
+            }
+        } catch (IOException noMulticast) {
+            System.out.println("  that is not possible here: " + ErrorLine.of(noMulticast));
+        }
         System.out.print("invitation (sh1-…): ");
         System.out.flush();
         String line = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
@@ -130,13 +143,14 @@ public final class JoinCommand implements Callable<Integer> {
 
     private static int run(MachineSettings settings, SwarmBook book) throws IOException, InterruptedException {
         var console = new MemberConsole(book);
-        MachineOptions.quietUntilSignal(
+        MachineOptions.endOnSignal(
                 () -> console.say(
                         "handing over; a second Ctrl-C ends it at once. This machine stays a member: shoal join starts it again."));
         String name = book.roster().charter().name();
         try (var machine = new SwarmMachine(settings, book)) {
             try {
-                machine.startAsMember(console::listen);
+                machine.startAsMember(
+                        console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
                 console.begin(machine.page());
                 if (!machine.run()) {
                     throw new IOException("the owner of \"" + name

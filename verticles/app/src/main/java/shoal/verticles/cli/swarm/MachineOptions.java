@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -126,11 +127,18 @@ final class MachineOptions {
         }
     }
 
-    /** Keeps the terminal to what the user needs, and ends without a report of each role's loss on Ctrl-C. */
-    static void quietUntilSignal(Runnable atSignal) {
+    /** Keeps the terminal to what the user needs. Most relays that a member tries are addresses in other homes, so their silence is no news. */
+    static void quiet() {
         if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
             ConsoleLog.setLevel("warn");
+            ((LoggerContext) LoggerFactory.getILoggerFactory())
+                    .getLogger("shoal.verticles.quic.Relays")
+                    .setLevel(Level.ERROR);
         }
+    }
+
+    /** Ends on Ctrl-C without a report of each role's loss. */
+    static void endOnSignal(Runnable atSignal) {
         for (String signal : List.of("INT", "TERM")) {
             Signals.on(signal, () -> {
                 silenceLog();

@@ -74,6 +74,7 @@ final class OwnerConsole {
         tellPage("still starting");
         System.out.println(
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
+        String router = ErrorLine.printable(machine.router()); // The invitation names the port that it opens.
         if (invites) {
             InviteCommand.print(
                     new SwarmOwner(book)
@@ -81,7 +82,7 @@ final class OwnerConsole {
                             .text(),
                     "24 hours, `shoal invite` makes another");
         }
-        tellReach();
+        tellReach(router);
         while (true) {
             tellMembers();
             news.tryAcquire(tellModels(true) ? Long.MAX_VALUE : POLL.toMillis(), TimeUnit.MILLISECONDS);
@@ -89,16 +90,20 @@ final class OwnerConsole {
         }
     }
 
-    private void tellReach() {
+    private void tellReach(String router) {
         machine.relayTroubles().forEach(trouble -> System.out.println(ErrorLine.printable(trouble)));
         Charter charter = book.roster().charter();
         if (charter.relays().isEmpty()
                 && charter.addresses().stream()
                         .allMatch(address -> address.host().startsWith("127."))) {
             System.out.println("Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
-        } else if (charter.relays().isEmpty() && charter.addresses().stream().noneMatch(Reach::isPublic)) {
-            System.out.println(
-                    "Only this network can join: no port is open at the router. For other homes add --relay HOST, any shoal rendezvous that all can reach.");
+        } else if (charter.addresses().stream().anyMatch(Reach::isPublic)) {
+            if (!router.isEmpty()) {
+                System.out.println("Other homes can join: " + router + ".");
+            }
+        } else if (charter.relays().isEmpty()) {
+            System.out.println("Only this network can join" + (router.isEmpty() ? "" : " (" + router + ")")
+                    + ". For other homes add --relay HOST, any shoal rendezvous that all can reach.");
         }
     }
 

@@ -55,6 +55,9 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--no-invitation", description = "Print no invitation, as for a service whose output is logged.")
     private boolean withoutInvitation;
 
+    @Option(names = "--no-port-mapping", description = "Do not ask the router to open a UDP port by PCP or UPnP.")
+    private boolean withoutPortMapping;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MachineOptions machineOptions;
@@ -77,7 +80,8 @@ public final class UpCommand implements Callable<Integer> {
         try (SeedLinks seeds = names.isEmpty()
                 ? SeedLinks.again(settings.store(), earlier == null ? List.of() : earlier.models())
                 : link(settings.store())) {
-            MachineOptions.quietUntilSignal(() -> {});
+            MachineOptions.quiet();
+            MachineOptions.endOnSignal(() -> {});
             Charter charter = charter(settings, seeds, named, earlier);
             SwarmBook book = before.isPresent()
                     ? SwarmBook.open(settings.store()).orElseThrow()
@@ -87,7 +91,7 @@ public final class UpCommand implements Callable<Integer> {
                 try {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");
-                    machine.startAsOwner(seeds.folder(), seeds.projectors());
+                    machine.startAsOwner(seeds.folder(), seeds.projectors(), !withoutPortMapping);
                     new OwnerConsole(machine, book, !withoutInvitation).start();
                     machine.run();
                 } finally {

@@ -1,0 +1,163 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+
+/** A swarm's life through {@code up} and {@code join}, each machine a process in a folder of its own. */
+final class JoinIT {
+    private static final int TOKENS = 300;
+
+    @TempDir
+    private Path directory;
+
+    private Program program;
+
+    @BeforeEach
+    void begin() {
+        program = new Program(directory);
+    }
+
+    @AfterEach
+    void end() {
+        program.close();
+    }
+
+    private Program.Running start(String name, String... words) {
+        var all = new ArrayList<>(List.of(words));
+        all.addAll(List.of(
+                "--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--set", "coordinator.warmUpSeconds=0"));
+        return program.start(name, all.toArray(String[]::new));
+    }
+
+    static String code(String line) {
+        return line.replaceFirst(".*(sh1-[a-z0-9-]+).*", "$1");
+    }
+
+    static String api(Program.Running machine) {
+        return machine.awaitLine("page and API").replaceFirst(".* http", "http") + "/v1";
+    }
+
+    private static void assertEnds(Program.Running run, int exitCode, String message) {
+        assertEquals(exitCode, run.awaitExit(), run.said());
+        assertTrue(run.said().contains(message), run.said());
+    }
+
+    private static List<String> names(JsonNode swarm, String state) {
+        return swarm.path("nodes")
+                .valueStream()
+                .filter(node -> node.path("state").asString().equals(state))
+                .map(node -> node.path("name").asString())
+                .sorted()
+                .toList();
+    }
+
+    @Test
+    void answersSurviveARemovalAndTheOwnersDeath() throws Exception {
+        var kitchen = start(
+                "kitchen", "up", Program.MODEL.toString(), "--set", "coordinator.nodes=2", "--log-level", "debug");
+        String code = code(kitchen.awaitLine("others join with:  shoal join sh1-"));
+        var attic = start("attic", "join", code, "--log-level", "debug");
+        assertTrue(attic.awaitLine("page and API").startsWith("joined \"kitchen\": "), attic.out());
+        kitchen.awaitLine("attic (layers ");
+
+        try (var atKitchen = new Streams(api(kitchen), TOKENS);
+                var atAttic = new Streams(api(attic), TOKENS)) {
+            List<String> expected = atKitchen.begin(2).texts();
+            atAttic.awaitSwarm(swarm -> names(swarm, "serving").equals(List.of("attic", "kitchen")));
+            assertEquals(expected, atAttic.begin(2).texts());
+            String status = program.run("attic", "status").out();
+            assertTrue(
+                    status.matches(
+                            "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby +this machine.*attic – kitchen +direct .*"),
+                    status);
+
+            var cellar = start("cellar", "join", code);
+            kitchen.awaitLine("cellar joined");
+            try (var orders = new Orders(kitchen.home.resolve("models_cache/up"), "a test")) {
+                orders.give(Orders.order("status"));
+                Streams.UnderWay answers = atKitchen.begin(2);
+                answers.awaitAll();
+                orders.give(Orders.order("remove").put("member", "attic"));
+                assertEquals(expected, answers.texts());
+            }
+            assertEnds(attic, 1, "the owner of \"kitchen\" has removed this machine");
+            assertEnds(start("attic", "join", code), 1, "shoal: the invitation was withdrawn");
+
+            kitchen.awaitLine("cellar now computes and stands by");
+            try (var atCellar = new Streams(api(cellar), TOKENS)) {
+                atCellar.awaitSwarm(swarm -> names(swarm, "ready").contains("cellar"));
+                cellar.awaitLine("the whole model is here");
+                kitchen.kill();
+                assertEquals(expected, atCellar.begin(2).texts());
+            }
+        }
+        String secret = code.substring(24, 38); // These characters lie within the ticket.
+        for (Program.Running each : program.running()) {
+            assertEquals(
+                    List.of(),
+                    each.errors().stream().filter(line -> line.contains(secret)).toList());
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void aSwarmGoesOnAsItWas() throws Exception {
+        var kitchen = start("kitchen", "up", Program.MODEL.toString(), "--private");
+        kitchen.awaitLine("ready on this machine alone: ");
+        String once = program.run("kitchen", "invite", "--right", "ask", "--uses", "1", "--json")
+                .json()
+                .path("code")
+                .asString();
+        String brief = code(program.run("kitchen", "invite", "--expires", "1s").out());
+        var porch = start("porch", "join", once);
+        porch.awaitLine("this machine may ask the model");
+        var shelf = start(
+                "shelf",
+                "join",
+                code(program.run("kitchen", "invite", "--right", "files").out()));
+        shelf.awaitLine("the whole model is here");
+        assertFalse(shelf.out().contains("page and API"), shelf.out());
+        assertEnds(start("late", "join", once), 1, "used up: it was for one machine");
+        assertEnds(start("late", "join", brief), 1, "the invitation expired at");
+        assertEnds(program.run("porch", "invite"), 1, "only the owner of \"kitchen\" can do that");
+        assertEnds(program.run("kitchen", "remove", "nobody"), 1, "no member is called 'nobody'");
+        assertEnds(program.run("kitchen", "leave"), 1, "owns \"kitchen\" and cannot leave");
+
+        List<String> expected;
+        try (var api = new Streams(api(porch), 20)) {
+            expected = api.begin(1).texts();
+        }
+        porch.kill();
+        shelf.kill();
+        assertEnds(program.run("kitchen", "remove", "shelf"), 0, "shelf is removed");
+        kitchen.kill();
+        assertEnds(
+                start("porch", "up", Program.MODEL.toString(), "--store", "models_cache/join"),
+                2,
+                "a swarm has one owner");
+
+        kitchen = start("kitchen", "up");
+        kitchen.awaitLine("starting \"kitchen\", a private swarm");
+        kitchen.awaitLine("ready on ");
+        porch = start("porch", "join");
+        try (var api = new Streams(api(porch), 20)) {
+            assertEquals(expected, api.begin(1).texts());
+        }
+        assertEnds(start("shelf", "join"), 1, "has removed this machine");
+        assertEnds(program.run("porch", "leave"), 0, "This machine has left \"kitchen\"");
+        assertEnds(porch, 0, "left \"kitchen\"");
+        assertEquals(1, program.run("kitchen", "members", "--json").json().size());
+    }
+}
