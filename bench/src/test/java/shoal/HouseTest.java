@@ -372,6 +372,9 @@ class HouseTest {
                 "verticles.cli",
                 "verticles.config");
         may("bench.report");
+        may("bench", "bench.nat");
+        may("bench.nat", "bench.report", "verticles.cli", "verticles.identity", "verticles.peer", "verticles.quic");
+        may("bench.nat", "codec.base", "codec.wire");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
         may("bench.precision", "verticles.cli.files");

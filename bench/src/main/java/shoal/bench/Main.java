@@ -9,6 +9,7 @@ import picocli.CommandLine.Spec;
 import shoal.bench.gpu.GpuCommand;
 import shoal.bench.micro.HashCommand;
 import shoal.bench.micro.MatMulCommand;
+import shoal.bench.nat.NatCommand;
 import shoal.bench.precision.PrecisionCommand;
 import shoal.bench.race.BandwidthCommand;
 import shoal.bench.race.EngineCommand;
@@ -30,6 +31,7 @@ import shoal.verticles.config.Home;
             GpuCommand.class,
             HashCommand.class,
             MatMulCommand.class,
+            NatCommand.class,
             PrecisionCommand.class,
             SwarmCommand.class,
             ServingCommand.class

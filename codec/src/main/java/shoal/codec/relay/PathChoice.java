@@ -15,7 +15,8 @@ import shoal.codec.base.Machine;
  *
  * <p>The peer's own addresses are probed at once. Its outer addresses are probed by both sides at the same moment, which the dialling
  * side names in the other's clock: a router that answers strangers gives its machine another port if the peer's packet comes first.
- * After a failure nothing goes that way until such a router has forgotten it.
+ * Every other time each side primes its router first, so that the moment need not be hit; that spoils the punch only where the two
+ * routers are neighbours. After a failure nothing goes that way until such a router has forgotten it.
  */
 public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Effect> {
     /** What can happen. */
@@ -56,6 +57,9 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         record Use(Route route, boolean large, Reason reason) implements Effect {}
 
         record AskToPunch(long peerNanos) implements Effect {}
+
+        /** One datagram that dies just behind this side's router, which then has its mapping before the peer's probes come. */
+        record Prime(Endpoint address) implements Effect {}
     }
 
     /** Why the route in use was chosen. */
@@ -116,6 +120,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private long punchedAt = LONG_AGO;
     private long nextPunchAt = LONG_AGO;
     private int failedPunches;
+    private int punches;
     private int clockSamples;
     private long clockRoundTrip = NEVER;
     private long clockOffset;
@@ -280,6 +285,9 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
 
     private void punch(long at) {
         punchedAt = at;
+        if (punches++ % 2 == 0) {
+            outer.forEach(address -> effects.add(new Effect.Prime(address)));
+        }
         outer.forEach(address -> attempt(new Route.Direct(address), at));
         own.forEach(address -> attempt(new Route.Direct(address), at));
     }
@@ -299,6 +307,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         answeredAt = now;
         if (path.isDirect()) {
             hadDirect = true;
+            punches = 0;
             failedPunches = 0;
         }
         if (wantsPunch(now)) { // as in NTP, the quickest exchange says most about the other clock

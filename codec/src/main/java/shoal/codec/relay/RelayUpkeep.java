@@ -72,6 +72,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
     private long tcpAt = NEVER;
     private long pause = FIRST_PAUSE;
     private long boundAt;
+    private long adoptedAt;
     private long unansweredSince = NEVER;
     private boolean silent;
     private long busyUntil = Long.MIN_VALUE;
@@ -92,7 +93,8 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
             }
             case Input.Closed() -> {
                 registered = false;
-                udpAt = now + FIRST_PAUSE;
+                udpAt = Math.max(now, adoptedAt + FIRST_PAUSE);
+                tcpAt = overTcp ? udpAt : tcpAt;
             }
             case Input.Busy() -> busyUntil = now + BUSY_FOR;
             case Input.Tick() -> {}
@@ -139,6 +141,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
         }
         registered = true;
         overTcp = tcp;
+        adoptedAt = now;
         silent = false;
         unansweredSince = NEVER;
         boundAt = now;
@@ -170,7 +173,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
 
     private long bindAt() {
         boolean urgent = boundAt < busyUntil || unansweredSince != NEVER;
-        return boundAt + (urgent && !overTcp && !silent ? BUSY_PACE : IDLE_PACE);
+        return boundAt + (urgent && !silent ? BUSY_PACE : IDLE_PACE);
     }
 
     @Override

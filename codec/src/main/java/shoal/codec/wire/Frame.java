@@ -1212,15 +1212,19 @@ public sealed interface Frame {
         }
     }
 
-    /** Asks a relay to send the nonce from a second UDP port to the address that this connection comes from. */
-    record RelayCheck(long nonce) implements Frame {
+    /**
+     * Asks a relay to open a second UDP port, and to wait there for a datagram with the nonce.
+     *
+     * @param knock whether the relay first sends that datagram from there to the address that this connection comes from
+     */
+    record RelayCheck(long nonce, boolean knock) implements Frame {
         @Override
         public FrameType type() {
             return FrameType.RELAY_CHECK;
         }
     }
 
-    /** The relay has sent the nonce from this port, and waits there for the same datagram. */
+    /** The relay waits on this port, and has knocked from it if it was asked to. */
     record RelayChecking(int port) implements Frame {
         public RelayChecking {
             requireRange("port", port, 1, 65_535);

@@ -382,7 +382,7 @@ public final class FrameDecoder {
             case ORDER -> new Frame.Order(c.readText("order", Frame.Order.MAX_BYTES));
             case RELAY_REGISTER -> new Frame.RelayRegister(c.readHash("salt"));
             case RELAY_REGISTERED -> new Frame.RelayRegistered(c.readLong("ticket"), c.readHash("key"));
-            case RELAY_CHECK -> new Frame.RelayCheck(c.readLong("nonce"));
+            case RELAY_CHECK -> new Frame.RelayCheck(c.readLong("nonce"), readFlag(c, "knock"));
             case RELAY_CHECKING -> new Frame.RelayChecking(c.readUnsignedShort("port"));
             case RELAY_CHECKED -> new Frame.RelayChecked(readEndpoint(c));
             case PATH_OFFER ->

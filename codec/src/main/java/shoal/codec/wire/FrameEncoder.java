@@ -265,7 +265,7 @@ public final class FrameEncoder {
             case Frame.Order f -> w.putText(f.json());
             case Frame.RelayRegister f -> w.putHash(f.salt());
             case Frame.RelayRegistered f -> w.putLong(f.ticket()).putHash(f.key());
-            case Frame.RelayCheck f -> w.putLong(f.nonce());
+            case Frame.RelayCheck f -> w.putLong(f.nonce()).putByte(f.knock() ? 1 : 0);
             case Frame.RelayChecking f -> w.putShort(f.port());
             case Frame.RelayChecked f -> putEndpoint(w, f.observed());
             case Frame.PathOffer f -> {

@@ -92,7 +92,7 @@ public enum FrameType {
 
     RELAY_REGISTER(0xb0, StreamKind.RELAY, 32),
     RELAY_REGISTERED(0xb1, StreamKind.RELAY, 40),
-    RELAY_CHECK(0xb2, StreamKind.RELAY, 8),
+    RELAY_CHECK(0xb2, StreamKind.RELAY, 9),
     RELAY_CHECKING(0xb3, StreamKind.RELAY, 2),
     RELAY_CHECKED(0xb4, StreamKind.RELAY, 512),
     PATH_OFFER(0xb8, StreamKind.CONTROL, 8 * 1024),

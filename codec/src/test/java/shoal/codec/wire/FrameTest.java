@@ -178,7 +178,7 @@ class FrameTest {
                 new Frame.Order("{}"),
                 new Frame.RelayRegister(HASH),
                 new Frame.RelayRegistered(-7, HASH),
-                new Frame.RelayCheck(9),
+                new Frame.RelayCheck(9, true),
                 new Frame.RelayChecking(40_000),
                 new Frame.RelayChecked(new Endpoint("203.0.113.11", 7000)),
                 new Frame.PathOffer(HASH, Hash256.ZERO, List.of(new Endpoint("10.0.0.5", 7000)), List.of()),

@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.ChannelPromise;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -314,6 +315,10 @@ final class Link implements Underlay.Carrier {
         switch (effect) {
             case PathChoice.Effect.Probe probe -> sendProbe(PROBE, probe.route(), probe.nonce(), probe.large());
             case PathChoice.Effect.AskToPunch(long peerNanos) -> say(new Frame.PunchAt(peerNanos));
+            case PathChoice.Effect.Prime(Endpoint address) -> {
+                var to = new Route.Direct(address);
+                underlay.sendPastTheRouter(begin(to, 0), Objects.requireNonNull(addressOf(to)));
+            }
             case PathChoice.Effect.Use use -> {
                 boolean changes = !use.route().equals(route);
                 route = use.route();

@@ -31,7 +31,7 @@ final class OutsideCheck {
         this.routing = routing;
     }
 
-    void answer(FrameStream stream, long nonce) {
+    void answer(FrameStream stream, long nonce, boolean knock) {
         InetSocketAddress asker = Ip.literal(Greeting.remote(((QuicPeer) stream.peer()).connection()));
         if (asker == null || Ip.isAlias(asker) || ((QuicPeer) stream.peer()).isOutgoing()) {
             stream.refuse(ErrorCode.UNSUPPORTED, "a check needs a direct connection over UDP, made by the asker.");
@@ -69,7 +69,7 @@ final class OutsideCheck {
                                 : Ip.endpoint(local).host())
                 .onFailure(failure -> stream.refuse(ErrorCode.INTERNAL, "it has no second port: " + failure))
                 .onSuccess(_ -> {
-                    for (int i = 0; i < COPIES; i++) {
+                    for (int i = 0; knock && i < COPIES; i++) {
                         socket.send(
                                 bytes.copy(),
                                 asker.getPort(),

@@ -371,6 +371,11 @@ public final class QuicEndpoint implements Peers {
         });
     }
 
+    /** Finds out what this network allows, with the help of a relay. It takes a few seconds; one check at a time. */
+    public Future<NetworkFacts> checkNetwork(Endpoint relay) {
+        return onLoop(() -> new NetworkCheck(routing, relay).run());
+    }
+
     Routing routing() {
         return routing;
     }

@@ -83,8 +83,8 @@ final class RelayServer implements RelayAccess {
                         "it relays only for its own cluster. Name another relay, or start it with relay.open=true.");
             } else if (frame instanceof Frame.RelayRegister(Hash256 salt)) {
                 register(stream, salt);
-            } else if (frame instanceof Frame.RelayCheck(long nonce)) {
-                checks.answer(stream, nonce);
+            } else if (frame instanceof Frame.RelayCheck(long nonce, boolean knock)) {
+                checks.answer(stream, nonce, knock);
             } else {
                 stream.refuse(ErrorCode.UNSUPPORTED, "a relay takes no " + frame.type());
             }
@@ -119,7 +119,8 @@ final class RelayServer implements RelayAccess {
             return;
         }
         entry.counter = Datagram.counter(bytes);
-        if (sender.equals(entry.candidate) && Datagram.cookie(bytes) == entry.cookie) {
+        boolean tunnelled = Ip.isAlias(sender); // TCP has proven the way back
+        if (tunnelled || sender.equals(entry.candidate) && Datagram.cookie(bytes) == entry.cookie) {
             entry.address = sender;
         }
         boolean bound = sender.equals(entry.address);

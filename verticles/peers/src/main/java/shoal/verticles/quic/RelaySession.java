@@ -64,6 +64,7 @@ final class RelaySession implements RelayAccess {
             stream.onFrame(this::heard);
             stream.send(new Frame.RelayRegister(routing.salt()));
         });
+        routing.tunnels().onClose(address, this::close);
         repeatFirstBind(FIRST_BINDS);
         return bound.future().onFailure(_ -> close());
     }

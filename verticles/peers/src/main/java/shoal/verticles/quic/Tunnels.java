@@ -78,8 +78,11 @@ final class Tunnels {
         });
     }
 
-    boolean isTunnel(InetSocketAddress address) {
-        return underlay.carrier(address) instanceof Tunnel;
+    /** Tells when the tunnel with this alias is gone, which QUIC would notice only after its idle time. */
+    void onClose(InetSocketAddress alias, Runnable handler) {
+        if (underlay.carrier(alias) instanceof Tunnel tunnel) {
+            tunnel.channel.closeFuture().addListener(_ -> underlay.onLoop(handler));
+        }
     }
 
     void close() {

@@ -2,6 +2,7 @@ package shoal.verticles.quic;
 
 import static io.netty.handler.codec.quic.QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelHandler;
@@ -11,8 +12,10 @@ import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.handler.codec.quic.FlushStrategy;
+import io.netty.handler.codec.quic.InsecureQuicTokenHandler;
 import io.netty.handler.codec.quic.QuicCodecBuilder;
 import io.netty.handler.codec.quic.QuicServerCodecBuilder;
+import io.netty.handler.codec.quic.QuicTokenHandler;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
@@ -27,6 +30,7 @@ import io.vertx.core.net.impl.ServerID;
 import io.vertx.core.net.impl.quic.QuicClientImpl;
 import io.vertx.core.net.impl.quic.QuicServerImpl;
 import io.vertx.core.spi.metrics.TransportMetrics;
+import java.net.InetSocketAddress;
 import java.util.Arrays;
 
 /**
@@ -103,6 +107,31 @@ final class UdpTuning {
         }
     }
 
+    /** A Retry proves the dialler's address and costs a round trip. A relay or TCP has proven that already. */
+    private record Retries(Underlay underlay) implements QuicTokenHandler {
+        @Override
+        public boolean writeToken(ByteBuf out, ByteBuf id, InetSocketAddress address) {
+            Underlay.Carrier carrier = underlay.carrier(address);
+            return (carrier == null || carrier instanceof Link link && link.origin() != null)
+                    && InsecureQuicTokenHandler.INSTANCE.writeToken(out, id, address);
+        }
+
+        @Override
+        public int validateToken(ByteBuf token, InetSocketAddress address) {
+            return InsecureQuicTokenHandler.INSTANCE.validateToken(token, address);
+        }
+
+        @Override
+        public TokenValidationResult validateToken(ByteBuf token, InetSocketAddress address, ByteBuf id) {
+            return InsecureQuicTokenHandler.INSTANCE.validateToken(token, address, id);
+        }
+
+        @Override
+        public int maxTokenLength() {
+            return InsecureQuicTokenHandler.INSTANCE.maxTokenLength();
+        }
+    }
+
     /** Takes connections, and lends its socket to a {@link Client}. */
     static final class Server extends QuicServerImpl {
         private final int payloadBytes;
@@ -117,6 +146,7 @@ final class UdpTuning {
             this.underlay = underlay;
             payloadBytes = client.payloadBytes;
             sending = client.sending;
+            tokenHandler(new Retries(underlay));
         }
 
         @Override

@@ -5,9 +5,12 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
+import io.netty.channel.epoll.EpollDatagramChannel;
 import io.netty.channel.socket.DatagramPacket;
+import io.netty.channel.unix.IntegerUnixChannelOption;
 import io.netty.channel.unix.SegmentedDatagramPacket;
 import io.vertx.core.internal.ContextInternal;
+import java.net.Inet4Address;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -23,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class Underlay extends ChannelDuplexHandler {
     private static final int ALIAS_MASK = 0xff_ffff;
+
+    /** IP_TTL of Linux, at the level IPPROTO_IP. */
+    private static final IntegerUnixChannelOption TIME_TO_LIVE = new IntegerUnixChannelOption("shoal.IP_TTL", 0, 2);
 
     private final ContextInternal loop;
     private final BiConsumer<ByteBuf, InetSocketAddress> ours;
@@ -181,6 +187,24 @@ final class Underlay extends ChannelDuplexHandler {
         }
         write(datagram, to, newPromise());
         flushSoon();
+    }
+
+    /** Sends a datagram that dies at the second hop. Only epoll can set that; elsewhere it is dropped. */
+    void sendPastTheRouter(ByteBuf datagram, InetSocketAddress to) {
+        flush(context());
+        if (socket().unsafe().outboundBuffer() == null
+                || !socket().unsafe().outboundBuffer().isEmpty()
+                || !(to.getAddress() instanceof Inet4Address)
+                || !(socket() instanceof EpollDatagramChannel)) {
+            datagram.release();
+            return;
+        }
+        socket().config().setOption(TIME_TO_LIVE, 2);
+        try {
+            context().writeAndFlush(new DatagramPacket(datagram, to));
+        } finally {
+            socket().config().setOption(TIME_TO_LIVE, -1); // the system's default
+        }
     }
 
     /** What is written while datagrams are read goes out together after the last of them. */

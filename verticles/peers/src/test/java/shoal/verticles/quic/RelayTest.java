@@ -382,6 +382,20 @@ class RelayTest {
         }
     }
 
+    @Test
+    void aRelayTellsWhetherStrangersGetIn() {
+        QuicEndpoint relay = homes.relay();
+        QuicEndpoint a = homes.open(Identity.create(), "0.0.0.0", Role.CLIENT, null, null);
+        var outer = new Endpoint("127.0.0.1", a.bound().port());
+        assertEquals(
+                new NetworkFacts(outer, "", "", NetworkFacts.Mapping.NONE, NetworkFacts.Strangers.GET_IN, 1452),
+                await(a.checkNetwork(relay.bound())));
+        firewall(a).passes = from(relay);
+        assertEquals(
+                NetworkFacts.Strangers.DROPPED,
+                await(a.checkNetwork(relay.bound())).strangers());
+    }
+
     /** Asks for one MiB after the other, checks each, and does something after half of them. */
     private static void fetch(PeerConnection peer, QuicEndpoint from, int count, Runnable halfway) throws Exception {
         byte[] piece = new byte[1 << 20];

@@ -35,6 +35,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.launcher.JoinCheck;
 import shoal.verticles.launcher.OwnAddresses;
+import shoal.verticles.launcher.RouterCheck;
 import shoal.verticles.quic.NativeQuic;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -62,8 +63,14 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--bootstrap",
             paramLabel = "HOST:PORT",
-            description = "Also try the connections to and from this member of a cluster.")
+            description = "Also try the network, and the connections to and from this member of a cluster.")
     private @Nullable String bootstrap;
+
+    @Option(
+            names = "--relay",
+            paramLabel = "HOST[:PORT]",
+            description = "Ask this rendezvous what the network allows, without joining it.")
+    private @Nullable List<String> relays;
 
     @Option(names = "--listen-addr", paramLabel = "HOST", description = "quic.host, as the node will get it.")
     private @Nullable String listenAddress;
@@ -106,6 +113,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         RoleCommand.option(reader, "--listen-addr", "quic.host", listenAddress);
         RoleCommand.option(reader, "--advertise-addr", "quic.advertise", advertise);
+        RoleCommand.option(reader, "--relay", "relay.use", relays);
         RoleCommand.option(reader, "--cluster", "cluster.name", cluster);
         RoleCommand.option(reader, "--secret-file", "cluster.secretFile", secretFile);
         assignments.forEach(reader::set);
@@ -122,8 +130,8 @@ public final class DoctorCommand implements Callable<Integer> {
         busPort(profile);
         ipv6();
         model();
-        if (bootstrap != null && NativeQuic.whyUnavailable() == null) {
-            joining(profile, Endpoint.parse(bootstrap));
+        if (NativeQuic.whyUnavailable() == null) {
+            network(profile, bootstrap == null ? null : Endpoint.parse(bootstrap));
         }
         boolean runs = findings.stream().noneMatch(finding -> finding.verdict() == Verdict.MISSING);
         if (json) {
@@ -320,8 +328,22 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    private void joining(Profile profile, Endpoint member) {
-        for (JoinCheck.Finding each : JoinCheck.run(profile, member, "shoal " + Version.number())) {
+    /** Without a named host nothing leaves the machine. */
+    private void network(Profile profile, @Nullable Endpoint member) throws IOException {
+        String software = "shoal " + Version.number();
+        List<Endpoint> named = profile.relay().relays();
+        for (Endpoint relay : named.isEmpty() && member != null ? List.of(member) : named) {
+            add(RouterCheck.run(profile, relay, software));
+        }
+        if (member != null) {
+            add(JoinCheck.run(profile, member, software));
+        } else if (named.isEmpty()) {
+            not(Verdict.NOTE, "routers", "not checked", "Name a rendezvous to ask with --relay HOST.");
+        }
+    }
+
+    private void add(List<JoinCheck.Finding> checked) {
+        for (JoinCheck.Finding each : checked) {
             Verdict verdict = each.blocks() ? Verdict.MISSING : each.remedy() == null ? Verdict.OK : Verdict.NOTE;
             findings.add(new Finding(each.what(), verdict, each.found(), each.remedy()));
         }

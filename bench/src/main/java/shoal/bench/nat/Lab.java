@@ -1,0 +1,125 @@
+package shoal.bench.nat;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import shoal.verticles.cli.Main;
+import shoal.verticles.cli.Relaunch;
+
+/** The namespaces that {@code lab.py} makes, a rendezvous on their public host, and the processes in the homes. */
+final class Lab implements AutoCloseable {
+    static final String RELAY = "203.0.113.1";
+    static final Duration START = Duration.ofSeconds(90);
+
+    private final String name = "shoal-" + ProcessHandle.current().pid() + "-" + Long.toHexString(System.nanoTime());
+    private final Child script;
+    private final List<Child> children = new CopyOnWriteArrayList<>();
+
+    /** @param delayMillis each way across the public net */
+    Lab(List<Router> homes, int delayMillis) throws IOException, InterruptedException {
+        var command = new ArrayList<>(List.of("python3", "-c", script(), name, String.valueOf(delayMillis)));
+        homes.forEach(router -> command.add(router.toString()));
+        script = new Child("the lab", command);
+        try {
+            script.await("^ready$", START);
+        } catch (IOException | InterruptedException failure) {
+            close();
+            throw failure;
+        }
+    }
+
+    private static String script() throws IOException {
+        try (InputStream in = Objects.requireNonNull(Lab.class.getResourceAsStream("lab.py"))) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    /** Why no lab can be made here, with the remedy. */
+    static Optional<String> whyNot() throws InterruptedException {
+        for (String program : List.of("ip", "nft", "python3")) {
+            if (Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
+                    .noneMatch(folder -> Files.isExecutable(Path.of(folder, program)))) {
+                return Optional.of("the lab needs Linux and the program " + program
+                        + ". Install iproute2, nftables and python3, and run it as root.");
+            }
+        }
+        try {
+            new Lab(List.of(Router.PORT), 0).close();
+            return Optional.empty();
+        } catch (IOException refused) {
+            return Optional.of("network namespaces with NAT cannot be made here. Run it as root, on a kernel with"
+                    + " nftables and TUN devices (" + refused.getMessage() + ").");
+        }
+    }
+
+    /** Starts a stock rendezvous on the public host, and waits until it relays. */
+    void startRelay(Path store) throws IOException, InterruptedException {
+        start(
+                        "the relay",
+                        "pub",
+                        java(
+                                Main.class,
+                                "rendezvous",
+                                "--listen-addr",
+                                "0.0.0.0",
+                                "--port",
+                                "51820",
+                                "--set",
+                                "store.directory=" + store))
+                .await("listens on", START);
+    }
+
+    Child inHome(int home, String what, List<String> command) throws IOException {
+        return start(what + " in home " + home, "h" + home, command);
+    }
+
+    private Child start(String what, String space, List<String> command) throws IOException {
+        var child = new Child(
+                what,
+                Stream.concat(Stream.of("ip", "netns", "exec", name + "-" + space), command.stream())
+                        .toList());
+        children.add(child);
+        return child;
+    }
+
+    /** Many short processes share the processors, so they go without the optimising compiler. */
+    static List<String> java(Class<?> main, String... arguments) {
+        var command = new ArrayList<String>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.addAll(Relaunch.FLAGS);
+        command.addAll(
+                List.of("-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"), main.getName()));
+        command.addAll(List.of(arguments));
+        return command;
+    }
+
+    /** The home's router forgets its mappings, and gives new outer ports from now on. */
+    synchronized void forget(int home) throws IOException, InterruptedException {
+        script.tell("forget " + home).await("^done$", START);
+    }
+
+    /** The home's router drops larger IP packets without a word. */
+    synchronized void narrow(int home, int bytes) throws IOException, InterruptedException {
+        script.tell("narrow " + home + " " + bytes).await("^done$", START);
+    }
+
+    @Override
+    public void close() throws IOException {
+        children.forEach(Child::close);
+        try (script) {
+            script.finish(START);
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}
