@@ -11,12 +11,14 @@ import shoal.codec.base.NodeId;
 final class Copies {
     private final List<Long> partBytes;
     private final List<List<NodeId>> placed;
+    private final Privacy privacy;
 
     /** Neighbouring parts of one node. */
     private final List<List<Integer>> groups = new ArrayList<>();
 
     /** @param placed for each part the node that computes it; copies are added behind it */
-    Copies(List<Long> partBytes, List<List<NodeId>> placed) {
+    Copies(List<Long> partBytes, List<List<NodeId>> placed, Privacy privacy) {
+        this.privacy = privacy;
         this.partBytes = partBytes;
         this.placed = placed;
         for (int part = 0; part < placed.size(); part++) {
@@ -80,7 +82,7 @@ final class Copies {
         var fitting = new ArrayList<Integer>();
         long left = memory;
         var byCopies = group.stream()
-                .filter(part -> !placed.get(part).contains(node.id()))
+                .filter(part -> !placed.get(part).contains(node.id()) && privacy.allows(node.id(), part))
                 .sorted(java.util.Comparator.comparingInt(
                         (Integer part) -> placed.get(part).size()))
                 .toList();

@@ -58,9 +58,13 @@ public final class Moving {
         Set<NodeId> planned = computing(plan.placement());
         var known = new HashSet<NodeId>();
         question.candidates().forEach(candidate -> known.add(candidate.id()));
-        if (!known.containsAll(present)
-                || leavesOutOneNotSlower(question, present, planned)
-                || score(plan) >= WORTH * score(PlacementPlanner.predict(question, now))) {
+        if (!known.containsAll(present)) {
+            return false;
+        }
+        PlacementPlan standing = PlacementPlanner.predict(question, now);
+        boolean savesFarLink = wayNanos(standing) - wayNanos(plan) >= LinkTimes.FAR_NANOS;
+        if (score(plan) >= WORTH * score(standing)
+                || !savesFarLink && leavesOutOneNotSlower(question, present, planned)) {
             return false;
         }
         return planned.size() > present.size() && planned.containsAll(present)
@@ -82,6 +86,11 @@ public final class Moving {
         return question.candidates().stream()
                 .filter(candidate -> present.contains(candidate.id()) && !planned.contains(candidate.id()))
                 .anyMatch(candidate -> nanos(candidate.fastest()) <= slowestKept);
+    }
+
+    private static long wayNanos(PlacementPlan plan) {
+        return plan.tokenNanos()
+                - plan.runs().stream().mapToLong(PlacementPlan.Run::nanos).sum();
     }
 
     private static long nanos(PlacementPlanner.Candidate candidate) {

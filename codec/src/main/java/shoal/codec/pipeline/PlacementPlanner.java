@@ -122,7 +122,19 @@ public final class PlacementPlanner {
             LinkTimes links,
             int sequences,
             boolean keep,
-            CutCosts cuts) {
+            CutCosts cuts,
+            Privacy privacy) {
+        public Question(
+                List<Long> partBytes,
+                List<Candidate> candidates,
+                NodeId coordinator,
+                LinkTimes links,
+                int sequences,
+                boolean keep,
+                CutCosts cuts) {
+            this(partBytes, candidates, coordinator, links, sequences, keep, cuts, Privacy.NONE);
+        }
+
         public Question(
                 List<Long> partBytes,
                 List<Candidate> candidates,
@@ -155,7 +167,7 @@ public final class PlacementPlanner {
 
         /** The same question for other nodes. */
         Question among(List<Candidate> nodes) {
-            return new Question(partBytes, nodes, coordinator, links, sequences, keep, cuts);
+            return new Question(partBytes, nodes, coordinator, links, sequences, keep, cuts, privacy);
         }
     }
 
@@ -221,7 +233,10 @@ public final class PlacementPlanner {
             Integer pin = node.pinned();
             if (pin == null) {
                 free.add(node);
-            } else if (pin >= 0 && pin < parts && question.partBytes().get(pin) <= node.memoryBytes()) {
+            } else if (pin >= 0
+                    && pin < parts
+                    && question.privacy().allows(node.id(), pin)
+                    && question.partBytes().get(pin) <= node.memoryBytes()) {
                 placed.get(pin).add(node.id());
             }
         }
@@ -249,7 +264,7 @@ public final class PlacementPlanner {
             exact &= costs.search().isExact();
             notes = withNotes ? notes(question, costs, route, free) : List.of();
         }
-        new Copies(question.partBytes(), placed)
+        new Copies(question.partBytes(), placed, question.privacy())
                 .give(free.stream()
                         .filter(node -> placed.stream().noneMatch(nodes -> nodes.contains(node.id())))
                         .toList());
@@ -314,6 +329,8 @@ public final class PlacementPlanner {
         private final long[][] links;
         private final long[] cutNanos;
         private final long[][] context;
+        private final boolean[] trusted;
+        private final boolean[] privateParts;
 
         Costs(Question question, List<Integer> open, List<Candidate> free) {
             bytes = open.stream().mapToLong(question.partBytes()::get).toArray();
@@ -325,10 +342,16 @@ public final class PlacementPlanner {
                     context[from][to] = question.cuts().contextBytes(open.get(from), open.get(to - 1));
                 }
             }
+            privateParts = new boolean[open.size()];
+            for (int i = 0; i < open.size(); i++) {
+                privateParts[i] = question.privacy().parts().contains(open.get(i));
+            }
+            trusted = new boolean[free.size()];
             nanos = new long[free.size()][];
             held = new long[free.size()][open.size()];
             for (int node = 0; node < free.size(); node++) {
                 Candidate candidate = free.get(node);
+                trusted[node] = question.privacy().nodes().contains(candidate.id());
                 List<Long> all = nanosOf(question, candidate);
                 nanos[node] = open.stream().mapToLong(all::get).toArray();
                 for (int i = 0; i < open.size(); i++) {
@@ -350,7 +373,9 @@ public final class PlacementPlanner {
         }
 
         RouteSearch search() {
-            return new RouteSearch(nanos, held, bytes, memory, links).withCuts(cutNanos, context);
+            return new RouteSearch(nanos, held, bytes, memory, links)
+                    .withCuts(cutNanos, context)
+                    .withPrivacy(trusted, privateParts);
         }
     }
 

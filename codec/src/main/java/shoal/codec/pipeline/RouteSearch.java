@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * here, and the coordinator is the number behind the last node.
  *
  * <p>With few nodes the answer is exact. With many, nodes are taken in a few fixed orders, and it is exact for each of these.
+ *
+ * <p>Private parts go to trusted nodes alone. Since the first and the last part are private, the only route may be one that returns
+ * to its first node, so that shape is then searched at any size.
  */
 final class RouteSearch {
     /** Steps of one pass, of which a search takes some forty; an answer comes within a second. */
@@ -18,6 +21,7 @@ final class RouteSearch {
 
     private static final double MAX_RETURN_STEPS = 2e6;
     private static final int MAX_MASK_NODES = 16;
+    private static final int MAX_RETURNING_NODES = 4;
     private static final int PASSES = 48;
     private static final long NONE = Long.MAX_VALUE;
 
@@ -28,7 +32,8 @@ final class RouteSearch {
     private final long[] bytes;
     private final long[] memory;
     private final long[][] links;
-    private final int[] twin;
+    private final Sites sites;
+    private int[] twin;
     private final boolean exact;
     private final boolean exactReturns;
     private long[] cutNanos;
@@ -39,6 +44,15 @@ final class RouteSearch {
 
     private int must = -1;
     private int barredNode = -1;
+
+    /** The node that every route begins with, or -1. */
+    private int firstNode = -1;
+
+    private boolean visitsSitesOnce;
+    private boolean[] trusted;
+
+    /** How many private parts lie before each part. */
+    private long[] privateBefore;
 
     /**
      * A way through the model.
@@ -58,6 +72,10 @@ final class RouteSearch {
      * @param links one way, from and to; one row and column more than nodes, for the coordinator
      */
     RouteSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links) {
+        this(nanos, held, bytes, memory, links, new Sites(links));
+    }
+
+    private RouteSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links, Sites sites) {
         nodes = memory.length;
         parts = bytes.length;
         this.nanos = sums(nanos);
@@ -67,6 +85,9 @@ final class RouteSearch {
         this.links = links;
         cutNanos = new long[parts];
         context = new long[parts][parts + 1];
+        trusted = new boolean[nodes];
+        privateBefore = new long[parts + 1];
+        this.sites = sites;
         twin = twins();
         double steps =
                 nodes > MAX_MASK_NODES ? Double.MAX_VALUE : Math.scalb(1.0, nodes) * nodes * nodes * parts * parts / 2;
@@ -81,6 +102,16 @@ final class RouteSearch {
     RouteSearch withCuts(long[] nanosBefore, long[][] contextBytes) {
         cutNanos = nanosBefore;
         context = contextBytes;
+        return this;
+    }
+
+    /** Only the trusted nodes may have the private parts. */
+    RouteSearch withPrivacy(boolean[] trustedNodes, boolean[] privateParts) {
+        trusted = trustedNodes;
+        privateBefore = sums(IntStream.range(0, parts)
+                .mapToLong(part -> privateParts[part] ? 1 : 0)
+                .toArray());
+        twin = twins();
         return this;
     }
 
@@ -109,6 +140,18 @@ final class RouteSearch {
      */
     @Nullable Route best(int sequences, boolean keep) {
         this.keep = keep;
+        // The slowest node says nothing about links, so it alone would send a token to a far site and back for a
+        // slightly evener cut.
+        visitsSitesOnce = sequences != 1 && !keep && sites.areSeveral();
+        Route found = search(sequences);
+        if (found == null && visitsSitesOnce) {
+            visitsSitesOnce = false;
+            return search(sequences);
+        }
+        return found;
+    }
+
+    private @Nullable Route search(int sequences) {
         Route any = within(NONE);
         if (any == null || sequences == 1 && !keep) {
             return any;
@@ -152,10 +195,12 @@ final class RouteSearch {
 
     /** The route with the least total in which no node is busy for longer than the limit. */
     private @Nullable Route within(long limit) {
-        if (!exact) {
-            return better(alongOrders(limit), null);
+        Route plain = straight(limit);
+        if (!exactReturns && parts > 2 && privateBefore[parts] > privateBefore[parts - 1]) {
+            for (int first : largestTrusted()) {
+                plain = better(returningForLastPart(first, limit), plain);
+            }
         }
-        Route plain = overSets(limit, -1, 0);
         if (exactReturns) {
             for (int first = 0; first < nodes; first++) {
                 for (int end = 1; end < parts - 1; end++) {
@@ -168,6 +213,52 @@ final class RouteSearch {
         return plain;
     }
 
+    /** The best route on which no node comes twice. */
+    private @Nullable Route straight(long limit) {
+        return exact ? overSets(limit, -1, 0) : alongOrders(limit);
+    }
+
+    /**
+     * The best route that begins on a node and returns to it for the last part alone. It is a straight route through the other parts,
+     * on which that node has less memory and more work, and the way to the coordinator leads through it.
+     */
+    private @Nullable Route returningForLastPart(int first, long limit) {
+        int last = parts - 1;
+        long[][] fewerNanos = Arrays.stream(nanos).map(row -> steps(row, last)).toArray(long[][]::new);
+        fewerNanos[first][0] += nanos[first][parts] - nanos[first][last];
+        long[] lessMemory = memory.clone();
+        lessMemory[first] -= stored(last, parts);
+        long[][] longerLinks = Arrays.stream(links).map(long[]::clone).toArray(long[][]::new);
+        for (int node = 0; node < nodes; node++) {
+            longerLinks[node][nodes] = links[node][first] + cutNanos[last] + links[first][nodes];
+        }
+        long[][] fewerHeld = Arrays.stream(held).map(row -> steps(row, last)).toArray(long[][]::new);
+        var rest = new RouteSearch(fewerNanos, fewerHeld, steps(bytes, last), lessMemory, longerLinks, sites)
+                .withCuts(cutNanos, context)
+                .through(must)
+                .without(barredNode);
+        rest.keep = keep;
+        rest.visitsSitesOnce = visitsSitesOnce;
+        rest.firstNode = first;
+        rest.trusted = trusted;
+        rest.privateBefore = privateBefore;
+        rest.twin = rest.twins();
+        Route found = rest.straight(limit);
+        if (found == null || found.owners()[last - 1] == first) {
+            return null; // One node alone is a straight route.
+        }
+        int[] owners = Arrays.copyOf(found.owners(), parts);
+        owners[last] = first;
+        return route(owners, found.total(), found.missing() + missing(first, last, parts));
+    }
+
+    private int[] largestTrusted() {
+        return Arrays.stream(sorted(Comparator.comparingLong(node -> -memory[node])))
+                .filter(node -> trusted[node] && node != barredNode)
+                .limit(MAX_RETURNING_NODES)
+                .toArray();
+    }
+
     private @Nullable Route better(@Nullable Route a, @Nullable Route b) {
         if (a == null || b == null) {
             return a == null ? b : a;
@@ -178,7 +269,15 @@ final class RouteSearch {
     }
 
     private boolean fits(int node, int from, int to, long limit) {
-        return node != barredNode && nanos[node][to] - nanos[node][from] <= limit && stored(from, to) <= memory[node];
+        return node != barredNode
+                && mayHold(node, from, to)
+                && (from > 0 || firstNode < 0 || node == firstNode)
+                && nanos[node][to] - nanos[node][from] <= limit
+                && stored(from, to) <= memory[node];
+    }
+
+    private boolean mayHold(int node, int from, int to) {
+        return trusted[node] || privateBefore[from] == privateBefore[to];
     }
 
     private long stored(int from, int to) {
@@ -233,7 +332,7 @@ final class RouteSearch {
     private void extend(long limit, int set, int last, int done, long[] total, long[] missing, int[] from) {
         int state = state(set, last, done);
         for (int next = 0; next < nodes; next++) {
-            if ((set & 1 << next) != 0 || !mayFollow(set, next)) {
+            if ((set & 1 << next) != 0 || !mayFollow(set, next) || visitsSitesOnce && !sites.mayGoOn(set, last, next)) {
                 continue;
             }
             long base = total[state] + links[last][next] + cutNanos[done];
@@ -296,7 +395,10 @@ final class RouteSearch {
                     int state = state(set, last, done);
                     long busy = nanos[first][firstEnd] + nanos[first][parts] - nanos[first][done];
                     long stored = stored(0, firstEnd) + stored(done, parts);
-                    if (total[state] == NONE || busy > limit || stored > memory[first]) {
+                    if (total[state] == NONE
+                            || busy > limit
+                            || stored > memory[first]
+                            || !mayHold(first, done, parts)) {
                         continue;
                     }
                     long time = total[state]
@@ -355,9 +457,15 @@ final class RouteSearch {
     private @Nullable Route alongOrders(long limit) {
         Route best = null;
         for (int[] order : orders()) {
-            best = better(along(order, limit), best);
+            int[] begun = firstNode < 0 ? order : beginningWith(firstNode, order);
+            best = better(along(visitsSitesOnce ? sites.together(begun) : begun, limit), best);
         }
         return best;
+    }
+
+    private static int[] beginningWith(int first, int[] order) {
+        return IntStream.concat(IntStream.of(first), Arrays.stream(order).filter(node -> node != first))
+                .toArray();
     }
 
     /** From the coordinator to the nearest, and on to the nearest; the fastest first; the largest first; and as they come. */
@@ -380,12 +488,22 @@ final class RouteSearch {
             taken[nearest] = true;
             at = nearest;
         }
-        return new int[][] {
+        int[][] orders = {
             near,
             sorted(Comparator.comparingLong(node -> nanos[node][parts])),
             sorted(Comparator.comparingLong(node -> -memory[node])),
             IntStream.range(0, nodes).toArray()
         };
+        int[] ends = largestTrusted();
+        if (ends.length < 2 || firstNode >= 0) {
+            return orders;
+        }
+        // Two trusted nodes can hold the two private ends, but only from the ends of an order.
+        int[] between = IntStream.concat(Arrays.stream(near).filter(node -> node != ends[1]), IntStream.of(ends[1]))
+                .toArray();
+        int[][] more = Arrays.copyOf(orders, orders.length + 1);
+        more[orders.length] = beginningWith(ends[0], between);
+        return more;
     }
 
     private int[] sorted(Comparator<Integer> by) {
@@ -485,6 +603,11 @@ final class RouteSearch {
         return sums;
     }
 
+    /** The first values of which these are the {@link #sums}. */
+    private static long[] steps(long[] sums, int count) {
+        return IntStream.range(0, count).mapToLong(i -> sums[i + 1] - sums[i]).toArray();
+    }
+
     /** For each node the nearest one before it that is equal in everything, or -1. */
     private int[] twins() {
         var twins = new int[nodes];
@@ -492,6 +615,9 @@ final class RouteSearch {
         for (int node = 0; node < nodes; node++) {
             for (int other = 0; other < node; other++) {
                 if (memory[node] == memory[other]
+                        && trusted[node] == trusted[other]
+                        && node != firstNode
+                        && other != firstNode
                         && Arrays.equals(nanos[node], nanos[other])
                         && Arrays.equals(held[node], held[other])
                         && hasLinksOf(node, other)) {

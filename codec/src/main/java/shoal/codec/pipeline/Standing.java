@@ -140,6 +140,12 @@ public record Standing(List<List<NodeId>> holders) {
      * @param failed spares that could not be made
      */
     public @Nullable Spare nextSpare(List<Long> shardBytes, List<PlacementPlanner.Candidate> nodes, Set<Spare> failed) {
+        return nextSpare(shardBytes, nodes, failed, Privacy.NONE);
+    }
+
+    /** The same, where not every node may hold every shard. */
+    public @Nullable Spare nextSpare(
+            List<Long> shardBytes, List<PlacementPlanner.Candidate> nodes, Set<Spare> failed, Privacy privacy) {
         requireRange("shards", shardBytes.size(), holders.size(), holders.size());
         var computing = new HashSet<NodeId>();
         holders.stream().filter(all -> !all.isEmpty()).forEach(all -> computing.add(all.getFirst()));
@@ -158,6 +164,7 @@ public record Standing(List<List<NodeId>> holders) {
                 boolean may = (node.pinned() == null || Objects.equals(node.pinned(), shard))
                         && !holds(shard, node.id())
                         && !failed.contains(spare)
+                        && privacy.allows(node.id(), shard)
                         && shardBytes.get(shard) <= node.memoryBytes() - taken
                         && (idle || holders.get(shard).size() < 2);
                 if (may && (best == null || isBetter(spare, best, nodes))) {
