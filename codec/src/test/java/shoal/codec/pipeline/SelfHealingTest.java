@@ -1,259 +1,207 @@
 package shoal.codec.pipeline;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.random.RandomGenerator;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.Hash256;
+import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.UpkeepWorld.Node;
 import shoal.codec.sim.SeedSource;
-import shoal.codec.sim.SimMachine;
-import shoal.codec.sim.Simulation;
 
-/** Ten machines in virtual time, of which one dies every few seconds: the real machines notice it and decide who takes over. */
+/** Machines die, freeze, leave and are removed in virtual time, and {@link Upkeep} keeps the answers going. */
 final class SelfHealingTest {
     private static final int NODES = 10;
     private static final int SHARDS = 4;
     private static final int COPIES = 2;
-    private static final List<Long> SIZES = Collections.nCopies(SHARDS, 100L);
     private static final long NODE_MEMORY = 250;
     private static final Duration RECOVERY = Duration.ofSeconds(5);
-    private static final Duration RETRY = Duration.ofSeconds(1);
-    private static final Duration LOOK = Duration.ofMillis(50);
 
-    /** A machine: what it really has loaded, and how it is watched. */
-    private static final class Node {
-        private final NodeId id;
-        private final Set<Integer> loaded = new HashSet<>();
-        private boolean alive = true;
-        private SimMachine<Liveness.Input, Liveness.Effect> watch;
-
-        Node(int number) {
-            id = new NodeId(Hash256.sha256(("node " + number).getBytes(StandardCharsets.UTF_8)));
-        }
+    private static UpkeepWorld swarm(long seed, int nodes, int shards) {
+        var world = new UpkeepWorld(
+                seed, shards, true, new Upkeep.Settings(nodes, true, PlacementPlanner.MANY), Privacy.NONE);
+        IntStream.range(0, nodes).forEach(_ -> world.join(NODE_MEMORY));
+        world.run(10);
+        assertTrue(world.serves(), "seed " + seed);
+        world.answers = 1;
+        return world;
     }
 
-    /** Does what a coordinator does, with loading and canaries that take their time. */
-    private static final class World {
-        private final Simulation simulation;
-        private final RandomGenerator random;
-        private final Map<NodeId, Node> members = new LinkedHashMap<>();
-        private final Set<Standing.Spare> making = new HashSet<>();
-        private Standing standing = Standing.none(SHARDS);
-        private boolean stands;
-        private boolean healing;
-        private int born;
-        private int recoveries;
-        private long brokenSince = -1;
-        private Duration longest = Duration.ZERO;
+    private static Node any(UpkeepWorld world, Predicate<Node> wanted) {
+        List<Node> all = world.nodes.stream()
+                .filter(node -> node.alive && wanted.test(node))
+                .toList();
+        return all.get(world.random.nextInt(all.size()));
+    }
 
-        World(long seed) {
-            simulation = Simulation.of(seed);
-            random = simulation.random("world", 0);
-        }
-
-        Duration millis(int least, int most) {
-            return Duration.ofMillis(random.nextInt(least, most));
-        }
-
-        void join() {
-            var node = new Node(born++);
-            members.put(node.id, node);
-            node.watch = simulation.drive(
-                    new Liveness(Liveness.Bounds.CLOSE, Liveness.Bounds.LOOSE),
-                    new Liveness.Input.Tick(),
-                    effect -> watched(node, effect));
-            node.watch.feed(new Liveness.Input.Reached());
-            tend();
-        }
-
-        private void watched(Node node, Liveness.Effect effect) {
-            switch (effect) {
-                case Liveness.Effect.Beat(int number) ->
-                    simulation.after(millis(1, 20), () -> {
-                        if (node.alive) {
-                            node.watch.feed(new Liveness.Input.Heard(number));
-                        }
-                    });
-                case Liveness.Effect.Lost(String _) -> lost(node);
-                case Liveness.Effect.Back() -> throw new AssertionError("the dead do not answer");
-            }
-        }
-
-        /** A process ends, which its wire tells; or a machine that others wait for falls silent. */
-        void drop() {
-            var all = List.copyOf(members.values()).stream()
-                    .filter(node -> node.alive)
-                    .toList();
-            Node node = all.get(random.nextInt(all.size()));
-            boolean computes = standing.isWhole() && standing.computing().contains(node.id);
-            node.alive = false;
-            brokenSince = simulation.nowNanos();
-            if (!computes || random.nextBoolean()) {
-                simulation.after(millis(1, 30), () -> node.watch.feed(new Liveness.Input.Ended()));
-            }
-            simulation.after(millis(500, 3000), this::join);
-        }
-
-        private void lost(Node node) {
-            boolean computed = standing.isWhole() && standing.computing().contains(node.id);
-            node.watch.stop();
-            members.remove(node.id);
-            making.removeIf(spare -> spare.node().equals(node.id));
-            standing = standing.without(node.id);
-            stands &= !computed;
-            tend();
-        }
-
-        private List<PlacementPlanner.Candidate> candidates() {
-            return members.values().stream()
-                    .map(node -> new PlacementPlanner.Candidate(node.id, NODE_MEMORY, node.loaded, null))
-                    .toList();
-        }
-
-        private void tend() {
-            if (standing.isWhole()) {
-                makeSpares();
-            }
-            if (!stands && !healing) {
-                heal();
-            }
-        }
-
-        private void heal() {
-            healing = true;
-            if (standing.isWhole()) {
-                fly(standing.ways().getFirst());
-                return;
-            }
-            List<NodeId> way;
-            try {
-                way = PlacementPlanner.planKeeping(SIZES, candidates()).nodesByShard().stream()
-                        .map(List::getFirst)
-                        .toList();
-            } catch (PlacementPlanner.NoPlacementException tooFew) {
-                healing = false;
-                simulation.after(RETRY, this::tend);
-                return;
-            }
-            var left = new int[] {1};
-            for (int shard = 0; shard < SHARDS; shard++) {
-                left[0]++;
-                load(shard, way.get(shard), () -> arrived(left, way));
-            }
-            arrived(left, way);
-        }
-
-        private void arrived(int[] left, List<NodeId> way) {
-            if (--left[0] == 0) {
-                fly(way);
-            }
-        }
-
-        /** A canary token passes where all are alive. */
-        private void fly(List<NodeId> way) {
-            simulation.after(millis(10, 100), () -> {
-                healing = false;
-                if (way.stream().allMatch(id -> members.containsKey(id) && members.get(id).alive)) {
-                    standing = standing.computedBy(way);
-                    stands = true;
-                    recoveries++;
-                    members.values().forEach(node -> node.watch.feed(new Liveness.Input.Serves(way.contains(node.id))));
-                    tend();
-                } else {
-                    simulation.after(RETRY, this::tend);
-                }
-            });
-        }
-
-        private void load(int shard, NodeId id, Runnable done) {
-            Node node = members.get(id);
-            Duration takes = node.loaded.contains(shard) ? Duration.ofMillis(1) : millis(200, 1500);
-            simulation.after(takes, () -> {
-                if (members.get(id) == node) {
-                    node.loaded.add(shard);
-                    standing = standing.with(shard, id);
-                }
-                done.run();
-            });
-        }
-
-        private void makeSpares() {
-            Standing planned = standing;
-            for (Standing.Spare spare : making) {
-                planned = planned.with(spare.shard(), spare.node());
-            }
-            for (Standing.Spare next = planned.nextSpare(SIZES, candidates(), Set.of());
-                    next != null;
-                    next = planned.nextSpare(SIZES, candidates(), Set.of())) {
-                planned = planned.with(next.shard(), next.node());
-                Standing.Spare spare = next;
-                making.add(spare);
-                load(spare.shard(), spare.node(), () -> {
-                    making.remove(spare);
-                    tend();
-                });
-            }
-        }
-
-        /** Whether the answers go on, and each shard is loaded often enough, by those who are really alive. */
-        private boolean isWell() {
-            return stands
-                    && standing.computing().stream().allMatch(id -> members.containsKey(id) && members.get(id).alive)
-                    && IntStream.range(0, SHARDS)
-                            .allMatch(shard -> members.values().stream()
-                                            .filter(node -> node.alive && node.loaded.contains(shard))
-                                            .count()
-                                    >= COPIES);
-        }
-
-        void look() {
-            if (brokenSince >= 0 && isWell()) {
-                Duration took = Duration.ofNanos(simulation.nowNanos() - brokenSince);
-                longest = took.compareTo(longest) > 0 ? took : longest;
-                brokenSince = -1;
-            }
-            simulation.after(LOOK, this::look);
-        }
-
-        void keepDropping() {
-            simulation.after(millis(3000, 6000), () -> {
-                drop();
-                keepDropping();
-            });
-        }
+    /** Whether the answers go on, and each shard is loaded often enough on nodes that are really alive. */
+    private static boolean isWell(UpkeepWorld world) {
+        return world.serves()
+                && IntStream.range(0, SHARDS)
+                        .allMatch(shard -> world.nodes.stream()
+                                        .filter(node -> node.has(shard))
+                                        .count()
+                                >= COPIES);
     }
 
     @ParameterizedTest
-    @SeedSource(30)
+    @SeedSource(value = 30, quick = 4)
     void everyShardKeepsItsCopiesThoughMachinesDie(long seed) {
-        var world = new World(seed);
-        IntStream.range(0, NODES).forEach(_ -> world.join());
-        world.brokenSince = 0;
-        world.look();
-        world.simulation.runFor(Duration.ofSeconds(10));
-        assertTrue(world.isWell(), "seed " + seed);
-        world.keepDropping();
-        var late = new ArrayList<Duration>();
-        for (int second = 0; second < 300; second++) {
-            world.simulation.runFor(Duration.ofSeconds(1));
-            long broken = world.brokenSince < 0 ? 0 : world.simulation.nowNanos() - world.brokenSince;
-            if (broken > RECOVERY.toNanos()) {
-                late.add(Duration.ofNanos(broken));
+        UpkeepWorld world = swarm(seed, NODES, SHARDS);
+        assertTrue(isWell(world), "seed " + seed);
+        while (world.simulation.nowNanos() < Duration.ofSeconds(310).toNanos()) {
+            Node node = any(world, _ -> true);
+            if (node.computes() && world.random.nextBoolean()) {
+                node.freeze();
+            } else {
+                node.die();
             }
+            world.later(500, 3000, () -> world.join(NODE_MEMORY));
+            long next = world.simulation.nowNanos() + 1_000_000L * world.random.nextInt(3000, 6000);
+            world.simulation.runUntil(() -> isWell(world), RECOVERY);
+            world.simulation.runFor(Duration.ofNanos(Math.max(0, next - world.simulation.nowNanos())));
         }
-        assertTrue(world.born > NODES + 40, "machines were dropped, seed " + seed);
-        assertTrue(world.recoveries > 10, "some of them computed, seed " + seed);
-        assertTrue(late.isEmpty() && world.longest.compareTo(RECOVERY) < 0, world.longest + ", seed " + seed);
+        assertTrue(world.nodes.size() > NODES + 40, "machines were dropped, seed " + seed);
+        assertTrue(world.failovers > 10, "some of them computed, seed " + seed);
+    }
+
+    /** With three nodes a spare takes over; with two the other one loads the layers first. */
+    @ParameterizedTest
+    @SeedSource(value = 100, quick = 20)
+    void anAnswerGoesOnWhenAMemberIsRemovedInTheMiddleOfIt(long seed) {
+        int nodes = 2 + Math.floorMod(seed, 2);
+        UpkeepWorld world = swarm(seed, nodes, 2);
+        Node removed = any(world, Node::computes);
+        removed.remove();
+        assertNotNull(world.upkeep.accepting(), "requests are refused");
+        world.simulation.runUntil(world::serves, Duration.ofMillis(nodes == 3 ? 1200 : 3000));
+        world.run(60);
+        assertTrue(world.serves() && !removed.computes());
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 100, quick = 20)
+    void aNodeThatLeavesServesUntilAnotherHasItsLayers(long seed) {
+        UpkeepWorld world = swarm(seed, 2 + Math.floorMod(seed, 2), 2);
+        Node leaving = any(world, Node::computes);
+        leaving.leave();
+        world.simulation.runUntil(() -> leaving.relieved || !world.serves(), RECOVERY);
+        assertTrue(leaving.relieved && world.serves());
+    }
+
+    @Test
+    void theLastNodeFinishesItsAnswersAndTakesNoNewOnes() {
+        UpkeepWorld world = swarm(1, 1, 2);
+        Node last = world.nodes.getFirst();
+        last.leave();
+        world.run(20);
+        assertTrue(world.upkeep.accepting() == null && world.flowing != null && !last.relieved);
+        world.answers = 0;
+        world.run(1);
+        assertTrue(last.relieved);
+        world.join(NODE_MEMORY);
+        world.simulation.runUntil(world::serves, RECOVERY);
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 50, quick = 10)
+    void nodesThatDoNotReachEachOtherAreNotLeftSideBySide(long seed) {
+        UpkeepWorld world = swarm(seed, 3, 2);
+        Way before = world.used.getLast();
+        world.parted.add(Set.copyOf(before.nodes()));
+        world.feed(new UpkeepInput.Faulty(before.epoch()));
+        world.simulation.runUntil(world::serves, Duration.ofSeconds(6));
+        assertNotEquals(before.nodes(), world.used.getLast().nodes());
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 50, quick = 10)
+    void aSlowNodeIsReplacedOnce(long seed) {
+        UpkeepWorld world = swarm(seed, 3, 2);
+        Node slow = any(world, Node::computes);
+        slow.slowDown();
+        world.run(120);
+        assertTrue(world.serves() && !slow.computes());
+        assertEquals(2, world.used.size());
+    }
+
+    @Test
+    void requestsAreToldThatTheNodesLeftAreTooSmall() {
+        UpkeepWorld world = swarm(1, 2, SHARDS);
+        world.nodes.getFirst().die();
+        world.run(2);
+        assertTrue(world.waiting.contains("cannot hold the model"), world.waiting);
+        assertNotNull(world.upkeep.accepting());
+        world.run(30);
+        assertNull(world.upkeep.accepting());
+        world.join(NODE_MEMORY);
+        world.simulation.runUntil(world::serves, RECOVERY);
+        assertEquals("", world.waiting);
+    }
+
+    @Test
+    void aNodeThatIsTooOldIsNamed() {
+        var world = new UpkeepWorld(1, 2, true, new Upkeep.Settings(1, true, null), Privacy.NONE);
+        world.join(NODE_MEMORY).unfit = "Shoal on node 1 is too old";
+        world.run(1);
+        assertEquals("it waits for a node to join, and has 0; Shoal on node 1 is too old.", world.upkeep.whyNotReady());
+    }
+
+    @Test
+    void aCoordinatorThatRestsDecidesNothingAndLaterGoesOnAboveTheOthersEpochs() {
+        UpkeepWorld world = swarm(1, 3, 2);
+        Way before = world.used.getLast();
+        world.feed(new UpkeepInput.Rest());
+        world.feed(new UpkeepInput.HeardOf(new Epoch(40)));
+        world.run(30);
+        assertTrue(world.upkeep.accepting() == null && world.used.size() == 1);
+        world.feed(new UpkeepInput.Inherit(before.cut(), before.nodes()));
+        world.feed(new UpkeepInput.Work());
+        world.run(1);
+        assertEquals(new Way(new Epoch(41), before.cut(), before.nodes()), world.upkeep.ready());
+    }
+
+    /** Everything at once, on unlike nodes and an unsplit model. The world checks each effect; nodes 0 to 2 are the private ones. */
+    @ParameterizedTest
+    @SeedSource(value = 400, quick = 40)
+    void whateverHappensTheSwarmServesAgainOnceItCan(long seed) {
+        Set<NodeId> own = Set.of(UpkeepWorld.id(0), UpkeepWorld.id(1), UpkeepWorld.id(2));
+        Privacy privacy = seed % 2 == 0 ? new Privacy(own, Set.of(0, 7)) : Privacy.NONE;
+        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(1, true, null), privacy);
+        Node stays = world.join(250);
+        for (int event = 0; event < 30; event++) {
+            world.answers = world.random.nextInt(3) * world.random.nextInt(5);
+            List<Node> others = world.nodes.stream()
+                    .filter(node -> node != stays && node.alive && !node.leaving)
+                    .toList();
+            if (others.size() < 1 + world.random.nextInt(4)) {
+                Node node = world.join(100 * world.random.nextInt(1, 10));
+                node.layerNanos = 300_000L * world.random.nextInt(1, 8);
+                node.distanceNanos = 30_000_000L * world.random.nextInt(2);
+            } else {
+                Node node = others.get(world.random.nextInt(others.size()));
+                List.<Runnable>of(node::die, node::remove, node::leave, node::slowDown, () -> {
+                            node.freeze();
+                            world.later(100, 8000, () -> node.alive = true);
+                        })
+                        .get(world.random.nextInt(5))
+                        .run();
+            }
+            world.simulation.runFor(Duration.ofMillis(world.random.nextInt(world.random.nextBoolean() ? 500 : 8000)));
+        }
+        world.join(300);
+        world.join(300);
+        world.run(90);
+        assertTrue(world.serves(), () -> world.upkeep.whyNotReady());
+        assertTrue(world.nodes.stream().noneMatch(node -> node.alive && node.leaving), "a node was never let go");
     }
 }

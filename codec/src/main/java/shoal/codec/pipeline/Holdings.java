@@ -1,0 +1,213 @@
+package shoal.codec.pipeline;
+
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+
+/**
+ * Which nodes have which layers ready, how the model is cut now, and what nodes that compute nothing should load. Such a node stands by
+ * for whole shards of the cut. If it is too small for any, it holds a <em>reserve</em>: as many layers as fit, of those that have no
+ * spare. Several reserves can replace a large node together, and a node's speed is measured only once it has layers.
+ */
+final class Holdings {
+    /** Layers on a node. */
+    record Holding(NodeId node, LayerRange layers) {}
+
+    private final ModelParts parts;
+
+    /** Of each range's nodes, the first one computes it if it is in the cut. */
+    private final Map<LayerRange, List<NodeId>> ready = new HashMap<>();
+
+    private final Set<Holding> making = new HashSet<>();
+    private final Set<Holding> failed = new HashSet<>();
+    private final Map<NodeId, LayerRange> reserves = new HashMap<>();
+    private List<LayerRange> cut;
+
+    Holdings(ModelParts parts, List<LayerRange> cut) {
+        this.parts = parts;
+        this.cut = cut;
+    }
+
+    List<LayerRange> cut() {
+        return cut;
+    }
+
+    /** Reserves are chosen anew for another cut. */
+    void cutAs(List<LayerRange> ranges) {
+        if (!ranges.equals(cut)) {
+            cut = ranges;
+            reserves.clear();
+        }
+    }
+
+    Standing standing() {
+        return standing(cut);
+    }
+
+    Standing standing(List<LayerRange> ranges) {
+        return new Standing(ranges.stream()
+                .map(layers -> ready.getOrDefault(layers, List.of()))
+                .toList());
+    }
+
+    boolean isEmpty() {
+        return ready.values().stream().allMatch(List::isEmpty);
+    }
+
+    boolean holds(Holding holding) {
+        return ready.getOrDefault(holding.layers(), List.of()).contains(holding.node());
+    }
+
+    /** The weights, and the memory of one sequence. */
+    long memory(Holding holding) {
+        int[] within = parts.within(holding.layers()).toArray();
+        return within.length == 0 ? 0 : parts.memory(within[0], within[within.length - 1]);
+    }
+
+    boolean allows(Holding holding) {
+        return parts.allows(holding.node(), holding.layers());
+    }
+
+    /** A placement that another coordinator made may break this one's privacy, so each holding is checked here. */
+    void add(Holding holding) {
+        if (allows(holding) && !holds(holding)) {
+            ready.computeIfAbsent(holding.layers(), _ -> new ArrayList<>()).add(holding.node());
+        }
+    }
+
+    void remove(Holding holding) {
+        ready.getOrDefault(holding.layers(), new ArrayList<>()).remove(holding.node());
+        reserves.remove(holding.node(), holding.layers());
+    }
+
+    /** A node computes nothing and stands by for nothing. */
+    void without(NodeId node) {
+        ready.values().forEach(nodes -> nodes.remove(node));
+        making.removeIf(holding -> holding.node().equals(node));
+        reserves.remove(node);
+    }
+
+    void clear() {
+        ready.clear();
+        reserves.clear();
+    }
+
+    /** These compute the shards of the cut from now on. */
+    void computedBy(List<NodeId> nodes) {
+        for (int shard = 0; shard < cut.size(); shard++) {
+            List<NodeId> holders = ready.getOrDefault(cut.get(shard), new ArrayList<>());
+            if (holders.remove(nodes.get(shard))) {
+                holders.addFirst(nodes.get(shard));
+            }
+            reserves.remove(nodes.get(shard));
+        }
+    }
+
+    boolean isWanted(Holding holding) {
+        return cut.contains(holding.layers()) || holding.layers().equals(reserves.get(holding.node()));
+    }
+
+    /** What could not be loaded may be tried again. */
+    void forgiveFailures() {
+        failed.clear();
+    }
+
+    /** A spare or a reserve is loaded, or could not be. */
+    void made(Holding holding, boolean succeeded) {
+        making.remove(holding);
+        if (!succeeded) {
+            failed.add(holding);
+            reserves.remove(holding.node(), holding.layers());
+        }
+    }
+
+    /** Chooses the spares and reserves that are still missing. They count as being made from now on. */
+    List<Holding> nextSpares(List<Member> working) {
+        var next = new ArrayList<Holding>();
+        List<Long> sizes = cut.stream().map(parts::weights).toList();
+        List<PlacementPlanner.Candidate> candidates = working.stream()
+                .filter(node -> !reserves.containsKey(node.id()))
+                .map(this::candidate)
+                .toList();
+        Set<Standing.Spare> barred = inCut(failed);
+        Privacy privacy = parts.privacyOf(cut);
+        Standing planned = planned();
+        for (Standing.Spare spare = planned.nextSpare(sizes, candidates, barred, privacy);
+                spare != null;
+                spare = planned.nextSpare(sizes, candidates, barred, privacy)) {
+            planned = planned.with(spare.shard(), spare.node());
+            next.add(new Holding(spare.node(), cut.get(spare.shard())));
+        }
+        for (Member node : working) {
+            if (node.pinned() == null && !planned.holdsAny(node.id()) && !reserves.containsKey(node.id())) {
+                Holding reserve = reserve(node, planned);
+                if (reserve != null && !failed.contains(reserve)) {
+                    reserves.put(node.id(), reserve.layers());
+                    next.add(reserve);
+                }
+            }
+        }
+        making.addAll(next);
+        return next;
+    }
+
+    /** What will stand when all spares are made. */
+    Standing planned() {
+        Standing planned = standing();
+        for (Standing.Spare spare : inCut(making)) {
+            planned = planned.with(spare.shard(), spare.node());
+        }
+        return planned;
+    }
+
+    private Set<Standing.Spare> inCut(Set<Holding> holdings) {
+        return holdings.stream()
+                .filter(holding -> cut.contains(holding.layers()))
+                .map(holding -> new Standing.Spare(holding.node(), cut.indexOf(holding.layers())))
+                .collect(Collectors.toSet());
+    }
+
+    private PlacementPlanner.Candidate candidate(Member node) {
+        Set<Integer> held = IntStream.range(0, cut.size())
+                .filter(shard -> node.has(cut.get(shard)))
+                .boxed()
+                .collect(Collectors.toSet());
+        return new PlacementPlanner.Candidate(node.id(), node.memoryBytes(), held, node.pinned());
+    }
+
+    /** The first run of layers that only their computing node has, as far as it fits. */
+    private @Nullable Holding reserve(Member node, Standing planned) {
+        var bare = new BitSet();
+        for (int shard = 0; shard < cut.size(); shard++) {
+            if (planned.holders().get(shard).size() < 2) {
+                parts.within(cut.get(shard))
+                        .filter(part -> parts.privacy().allows(node.id(), part))
+                        .forEach(bare::set);
+            }
+        }
+        reserves.values().forEach(layers -> parts.within(layers).forEach(bare::clear));
+        int first = bare.stream()
+                .filter(part -> parts.memory(part, part) <= node.memoryBytes())
+                .findFirst()
+                .orElse(-1);
+        if (first < 0) {
+            return null;
+        }
+        // A stage cannot span shard files, and a cut that is as fine as the parts is one of files.
+        int most = cut.size() == parts.ranges().size() ? first : parts.ranges().size() - 1;
+        int last = first;
+        while (last < most && bare.get(last + 1) && parts.memory(first, last + 1) <= node.memoryBytes()) {
+            last++;
+        }
+        return new Holding(node.id(), parts.layers(first, last));
+    }
+}

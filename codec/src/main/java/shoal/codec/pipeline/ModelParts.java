@@ -1,0 +1,52 @@
+package shoal.codec.pipeline;
+
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+
+/**
+ * A model, cut as finely as it can be: its shard files, or the layers of an unsplit one. Each range that the methods take consists of
+ * whole parts.
+ *
+ * @param bytes the weights of each part
+ */
+public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cuts, Privacy privacy) {
+    public ModelParts {
+        ranges = List.copyOf(ranges);
+        bytes = List.copyOf(bytes);
+    }
+
+    IntStream within(LayerRange layers) {
+        return IntStream.range(0, ranges.size()).filter(part -> layers.contains(ranges.get(part)));
+    }
+
+    long weights(LayerRange layers) {
+        return within(layers).mapToLong(bytes::get).sum();
+    }
+
+    /** The weights of these parts, and the memory of one sequence in them. */
+    long memory(int firstPart, int lastPart) {
+        return weights(layers(firstPart, lastPart)) + cuts.contextBytes(firstPart, lastPart);
+    }
+
+    LayerRange layers(int firstPart, int lastPart) {
+        return new LayerRange(
+                ranges.get(firstPart).first(), ranges.get(lastPart).last());
+    }
+
+    public boolean allows(NodeId node, LayerRange layers) {
+        return within(layers).allMatch(part -> privacy.allows(node, part));
+    }
+
+    /** The same rule for a coarser cut. */
+    public Privacy privacyOf(List<LayerRange> cut) {
+        return new Privacy(
+                privacy.nodes(),
+                IntStream.range(0, cut.size())
+                        .filter(shard -> within(cut.get(shard)).anyMatch(privacy.parts()::contains))
+                        .boxed()
+                        .collect(Collectors.toSet()));
+    }
+}

@@ -1,0 +1,904 @@
+package shoal.codec.pipeline;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.IntSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.Machine;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Holdings.Holding;
+
+/**
+ * Keeps a pipeline standing while nodes come, go, die and rest: placement, failover and hand-over.
+ *
+ * <p>At most one {@link Job} runs at a time, and it ends when a canary token has passed a new way:
+ *
+ * <pre>
+ *   no way serves, a shard has no node:   GATHERING → PLANNING → CLEARING → LOADING → TRYING
+ *   no way serves, spares have all:                                                   TRYING (one way after another)
+ *   a node wants to leave:                            PLANNING →            LOADING → TRYING
+ *   a node is slow, or a plan is better:                                    LOADING → TRYING
+ * </pre>
+ *
+ * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
+ * relieves those that want to go, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
+ */
+public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
+    public static final Duration RETRY = Duration.ofSeconds(1);
+
+    /** A node that names a higher epoch lies. */
+    private static final int MAX_HEARD_EPOCH = 1 << 30;
+
+    private static final long NEVER = Long.MAX_VALUE;
+    private static final Duration DISCOVERY = Duration.ofMillis(300);
+    private static final Duration DRAINING = Duration.ofMillis(100);
+    private static final Duration LOOK_AGAIN = Duration.ofSeconds(10);
+
+    /** A plan for many unlike nodes takes long, so the pause after a search is at least this multiple of it. */
+    private static final long PAUSE_TO_SEARCH = 50;
+
+    /** New requests wait this long for a failover; later ones are refused with the reason. */
+    private static final Duration TAKE_OVER = Duration.ofSeconds(30);
+
+    /** For a canary through stages that may be cold. */
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    private static final Duration PATIENCE_WITH_CHOICE = Duration.ofSeconds(5);
+
+    /**
+     * @param nodes how many to wait for before the first placement
+     * @param spares whether idle nodes stand by
+     * @param placedFor as {@link PlacementPlanner.Question#sequences}; null to follow the demand
+     */
+    public record Settings(
+            int nodes, boolean spares, @Nullable Integer placedFor) {}
+
+    private enum Phase {
+        GATHERING,
+        PLANNING,
+        CLEARING,
+        LOADING,
+        TRYING
+    }
+
+    /** One attempt to bring a way into use. */
+    private static final class Job {
+        /** Whether an old way served when it began. */
+        final boolean moves;
+
+        final Set<Long> awaited = new HashSet<>();
+        final Set<Long> unusable = new HashSet<>();
+        final ArrayDeque<List<NodeId>> untried = new ArrayDeque<>();
+        Phase phase = Phase.PLANNING;
+        List<LayerRange> cut = List.of();
+        List<NodeId> nodes = List.of();
+        Set<NodeId> leaving = Set.of();
+        Duration patience = PATIENCE;
+
+        @Nullable String failure;
+
+        /** Whether a node came or went since it began, so that a failure says nothing about the next attempt. */
+        boolean outdated;
+
+        /** During LOADING this is the way that waiting answers take while its last layers still come. */
+        @Nullable Way tried;
+
+        boolean withAnswers;
+        boolean passed;
+        long deadlineNanos = NEVER;
+
+        Job(boolean moves) {
+            this.moves = moves;
+        }
+    }
+
+    private enum Purpose {
+        STAGE,
+        SPARE,
+        UNLOAD
+    }
+
+    private record Transfer(Holding holding, Purpose purpose) {}
+
+    private final Settings settings;
+    private final IntSupplier answers;
+    private final Roster roster = new Roster();
+    private final Demand demand = new Demand();
+    private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
+    private final List<UpkeepEffect> effects = new ArrayList<>();
+    private @Nullable Holdings holdings;
+    private @Nullable Job job;
+    private @Nullable Way serving;
+
+    /** The way that broke a moment ago. Requests are still taken, and wait for the next one. */
+    private @Nullable Way interrupted;
+
+    /** The way for which a better one is being searched, and the search's ticket. */
+    private @Nullable Way improving;
+
+    private long improvingTicket;
+    private boolean improvementDue;
+
+    /** A better placement that was tried. It is not tried again until something changes. */
+    private List<Holding> refused = List.of();
+
+    private Epoch nextEpoch = Epoch.FIRST;
+    private boolean working;
+
+    /** The last node wants to go: running answers are finished, and no new ones begun. */
+    private boolean draining;
+
+    /** Whether nodes may hold layers that nothing needs. */
+    private boolean untidy;
+
+    private int needed;
+    private int failures;
+    private long tickets;
+    private long nowNanos;
+    private long retryNanos = NEVER;
+    private long lookNanos = NEVER;
+    private long interruptedUntilNanos = NEVER;
+    private String waitingFor = "the bootstrap";
+    private String toldWaiting = "";
+    private @Nullable String trouble;
+
+    /** @param answers a gauge of the answers that run or wait */
+    public Upkeep(Settings settings, IntSupplier answers) {
+        this.settings = settings;
+        this.answers = answers;
+        needed = settings.nodes();
+    }
+
+    /** The way that is ready to be used now, or null. */
+    public @Nullable Way ready() {
+        return draining ? null : serving;
+    }
+
+    /** The way that requests may be given to: it is ready, or others are about to take over. Null if neither. */
+    public @Nullable Way accepting() {
+        return serving != null || draining ? ready() : interrupted;
+    }
+
+    /** Why no way is ready, as a sentence. */
+    public String whyNotReady() {
+        return trouble == null ? "it waits for " + waitingFor + "." : trouble;
+    }
+
+    /** The newest epoch that was given out, here or by others. */
+    public Epoch epoch() {
+        return new Epoch(Math.max(0, nextEpoch.number() - 1));
+    }
+
+    /** For how many sequences at once layers are placed now. */
+    public int sequences() {
+        return Objects.requireNonNullElse(settings.placedFor(), demand.sequences());
+    }
+
+    @Override
+    public List<UpkeepEffect> handle(UpkeepInput input, long now) {
+        effects.clear();
+        nowNanos = now;
+        switch (input) {
+            case UpkeepInput.Found(ModelParts parts, List<LayerRange> cut) -> {
+                holdings = new Holdings(parts, cut);
+                waitingFor = needed + " node(s) to join";
+            }
+            case UpkeepInput.Inherit(List<LayerRange> cut, List<NodeId> nodes) -> inherit(cut, nodes);
+            case UpkeepInput.Work() -> {
+                working = true;
+                tend();
+            }
+            case UpkeepInput.Rest() -> rest();
+            case UpkeepInput.Came(Member node) -> came(node);
+            case UpkeepInput.Described(Member node) -> {
+                if (roster.has(node.id())) {
+                    roster.put(node);
+                }
+            }
+            case UpkeepInput.Silent(NodeId node) -> roster.remove(node);
+            case UpkeepInput.Went(NodeId node, String why) -> went(node, why);
+            case UpkeepInput.WantsToLeave(NodeId node) -> {
+                roster.leaves(node, true);
+                tend();
+            }
+            case UpkeepInput.Slow(NodeId node) -> slow(node);
+            case UpkeepInput.Faulty(Epoch epoch) -> faulty(epoch);
+            case UpkeepInput.HeardOf(Epoch other) -> {
+                if (other.compareTo(nextEpoch) >= 0 && other.number() < MAX_HEARD_EPOCH) {
+                    nextEpoch = other.next();
+                }
+            }
+            case UpkeepInput.Planned plan -> planned(plan);
+            case UpkeepInput.NotPlanned refusal -> notPlanned(refusal);
+            case UpkeepInput.Usable(long ticket) -> usable(ticket);
+            case UpkeepInput.Loaded(long ticket) -> transferred(ticket, null);
+            case UpkeepInput.NotLoaded(long ticket, String why) -> transferred(ticket, why);
+            case UpkeepInput.Passed(Epoch epoch) -> passed(epoch);
+            case UpkeepInput.NotPassed(Epoch epoch, String why) -> notPassed(epoch, why);
+            case UpkeepInput.Tick() -> tick();
+        }
+        return effects;
+    }
+
+    @Override
+    public long deadlineNanos() {
+        return Math.min(
+                Math.min(retryNanos, lookNanos),
+                Math.min(interruptedUntilNanos, job == null ? NEVER : job.deadlineNanos));
+    }
+
+    // ------------------------------------------------------------------------------------------- events
+
+    private void inherit(List<LayerRange> cut, List<NodeId> nodes) {
+        holdings().cutAs(cut);
+        holdingsOf(cut, nodes).forEach(holdings()::add);
+        holdings().computedBy(nodes);
+        needed = 1;
+    }
+
+    private void rest() {
+        tellWaiting("");
+        working = false;
+        draining = false;
+        job = null;
+        serving = null;
+        interrupted = null;
+        trouble = null;
+        if (holdings != null) {
+            holdings.clear();
+        }
+        effects.add(new UpkeepEffect.Watch(Set.of()));
+    }
+
+    private void came(Member node) {
+        roster.put(node);
+        roster.leaves(node.id(), false);
+        tellWaiting("");
+        if (holdings != null) {
+            holdings.forgiveFailures();
+        }
+        refused = List.of();
+        improvementDue = true;
+        draining &= !roster.leaving().isEmpty();
+        changed();
+        tend();
+    }
+
+    private void went(NodeId node, String why) {
+        roster.remove(node);
+        if (holdings != null) {
+            holdings.without(node);
+        }
+        changed();
+        if (accepting() != null && roster.working().isEmpty()) {
+            tellWaiting("the swarm waits for a node to join: its last one, " + node.toShortHex()
+                    + ", is lost. Start a node.");
+        }
+        String lost = "node " + node.toShortHex() + " is lost: " + why;
+        if (serving != null && serving.runsOn(node)) {
+            interrupt(
+                    serving,
+                    "node " + node.toShortHex() + ", which ran layers " + serving.layersOf(node) + ", is lost: " + why);
+        } else {
+            note(false, lost);
+        }
+        if (job != null && job.tried != null && job.tried.runsOn(node)) {
+            if (job.withAnswers) {
+                effects.add(new UpkeepEffect.Suspend(job.tried, lost));
+            }
+            notPassed(job.tried.epoch(), lost);
+        }
+        // A node that is gone answers nothing.
+        Map<Long, Transfer> open = new LinkedHashMap<>(transfers);
+        open.forEach((ticket, transfer) -> {
+            if (transfer.holding().node().equals(node)) {
+                transferred(ticket, lost);
+            }
+        });
+        tend();
+    }
+
+    private void changed() {
+        retryNanos = NEVER;
+        if (job != null) {
+            job.outdated = true;
+        }
+    }
+
+    private void faulty(Epoch epoch) {
+        String why = "a way between two machines is gone";
+        if (serving != null && serving.epoch().equals(epoch)) {
+            interrupt(serving, why);
+            tend();
+        } else {
+            notPassed(epoch, why);
+        }
+    }
+
+    private void interrupt(Way broken, String message) {
+        note(true, message);
+        serving = null;
+        draining = false;
+        interrupted = broken;
+        interruptedUntilNanos = after(TAKE_OVER);
+        retryNanos = NEVER;
+        waitingFor = "others to take over; " + message;
+        effects.add(new UpkeepEffect.Suspend(broken, message));
+        if (job != null && job.phase != Phase.TRYING) {
+            job = null; // A move may load for an hour, and answers wait now.
+            untidy = true;
+        }
+    }
+
+    private void slow(NodeId node) {
+        Way way = serving;
+        if (way == null || job != null || !way.runsOn(node)) {
+            return;
+        }
+        List<NodeId> others = holdings().standing().computingWithout(Set.of(node));
+        note(
+                true,
+                "node " + node.toShortHex() + ", which runs layers " + way.layersOf(node)
+                        + ", computes much slower than it did" + (others == null ? "; nobody stands by for it" : ""));
+        effects.add(new UpkeepEffect.Distrust(node));
+        if (others != null) {
+            move(way.cut(), others, "node " + node.toShortHex() + " is slow");
+        } else {
+            improvementDue = true;
+            tend();
+        }
+    }
+
+    private void tick() {
+        if (nowNanos >= interruptedUntilNanos) {
+            interruptedUntilNanos = NEVER;
+            interrupted = null;
+        }
+        if (nowNanos >= retryNanos) {
+            retryNanos = NEVER;
+        }
+        if (nowNanos >= lookNanos) {
+            lookNanos = after(LOOK_AGAIN);
+            demand.sample(answers.getAsInt());
+            improvementDue = true;
+        }
+        if (job != null && nowNanos >= job.deadlineNanos) {
+            job.deadlineNanos = NEVER;
+            if (job.tried != null) {
+                notPassed(job.tried.epoch(), "the canary token did not pass in time through " + job.tried);
+            }
+        }
+        tend();
+    }
+
+    // ------------------------------------------------------------------------------------- between jobs
+
+    private void tend() {
+        if (holdings == null || !working) {
+            return;
+        }
+        relieve();
+        if (job != null && job.phase == Phase.GATHERING) {
+            gather(job);
+        }
+        if (job == null && retryNanos == NEVER) {
+            if (serving == null) {
+                restore();
+            } else if (roster.leaving().stream().anyMatch(serving::runsOn)) {
+                handOver(serving);
+            }
+        }
+        if (holdings.standing().isWhole() && (job == null || job.cut.equals(holdings.cut()))) {
+            makeSpares();
+        }
+        if (job == null && serving != null) {
+            if (untidy) {
+                untidy = false;
+                unloadUnwanted();
+            }
+            if (improvementDue && improving == null && roster.leaving().isEmpty()) {
+                improvementDue = false;
+                improving = serving;
+                improvingTicket = ++tickets;
+                effects.add(new UpkeepEffect.Improve(improvingTicket, serving, sequences()));
+            }
+        }
+    }
+
+    /** Lets those go that want to, once nothing depends on them. */
+    private void relieve() {
+        for (NodeId node : roster.leaving()) {
+            boolean computes = serving != null && serving.runsOn(node);
+            if (!computes && (job == null || !job.nodes.contains(node))) {
+                holdings().without(node);
+                effects.add(new UpkeepEffect.Relieve(node));
+            }
+        }
+    }
+
+    private void makeSpares() {
+        Standing now = holdings().standing();
+        List<Member> free = roster.working().stream()
+                .filter(node -> job == null || !job.nodes.contains(node.id()))
+                .filter(node -> !isUnloading(node.id()))
+                .toList();
+        for (Holding spare : settings.spares() ? holdings().nextSpares(free) : List.<Holding>of()) {
+            int shard = holdings().cut().indexOf(spare.layers());
+            if (shard < 0) {
+                // A reserve belongs to no shard of the cut.
+                load(spare, 0, List.of(), Purpose.SPARE);
+            } else {
+                load(spare, shard, now.besides(shard), Purpose.SPARE);
+            }
+        }
+        if (serving != null) {
+            var spares = new ArrayList<@Nullable NodeId>();
+            now.holders().forEach(nodes -> spares.add(nodes.size() < 2 ? null : nodes.get(1)));
+            effects.add(new UpkeepEffect.StandBy(spares));
+        }
+    }
+
+    /** The memory for a spare may be free only afterwards. */
+    private boolean isUnloading(NodeId node) {
+        return transfers.values().stream()
+                .anyMatch(each -> each.purpose() == Purpose.UNLOAD
+                        && each.holding().node().equals(node));
+    }
+
+    private void unloadUnwanted() {
+        for (NodeId node : roster.ids()) {
+            roster.holdings(node).stream()
+                    .filter(holding -> !holdings().isWanted(holding))
+                    .forEach(this::unload);
+        }
+    }
+
+    private long unload(Holding holding) {
+        holdings().remove(holding);
+        roster.loaded(holding.node()).remove(holding.layers());
+        transfers.put(++tickets, new Transfer(holding, Purpose.UNLOAD));
+        effects.add(new UpkeepEffect.Unload(tickets, holding.node(), holding.layers()));
+        return tickets;
+    }
+
+    // --------------------------------------------------------------------------------------------- jobs
+
+    private void restore() {
+        var restoring = new Job(false);
+        job = restoring;
+        if (holdings().standing().isWhole() && failures == 0) {
+            restoring.cut = holdings().cut();
+            tryAll(restoring, holdings().standing().ways());
+        } else {
+            restoring.phase = Phase.GATHERING;
+            gather(restoring);
+        }
+    }
+
+    private void gather(Job gathering) {
+        int here = roster.working().size();
+        if (here >= needed) {
+            gathering.deadlineNanos = NEVER;
+            gathering.outdated = false;
+            plan(gathering, !holdings().isEmpty(), suspect());
+            return;
+        }
+        String missing = (needed == 1 ? "a node" : needed + " nodes") + " to join, and has " + here + roster.unfit();
+        if (gathering.deadlineNanos == NEVER) {
+            gathering.deadlineNanos = after(DISCOVERY);
+            effects.add(new UpkeepEffect.Discover());
+        }
+        if (!missing.equals(waitingFor)) {
+            waitingFor = missing;
+            note(false, "waiting for " + missing);
+        }
+    }
+
+    /** When all ways failed though all nodes are there, one after another is left out, in case it is at fault. */
+    private @Nullable NodeId suspect() {
+        List<NodeId> all = roster.ids();
+        return failures == 0 || all.size() < 2 ? null : all.get((failures - 1) % all.size());
+    }
+
+    private void handOver(Way way) {
+        List<NodeId> others = holdings().standing().computingWithout(roster.leaving());
+        if (others != null) {
+            move(way.cut(), others, "hands over");
+        } else {
+            job = new Job(true);
+            job.leaving = roster.leaving();
+            plan(job, true, null);
+        }
+    }
+
+    private void plan(Job planning, boolean keep, @Nullable NodeId suspect) {
+        planning.phase = Phase.PLANNING;
+        planning.awaited.add(++tickets);
+        effects.add(new UpkeepEffect.Plan(tickets, holdings().cut(), sequences(), keep, suspect));
+    }
+
+    private void planned(UpkeepInput.Planned plan) {
+        Job planning = job;
+        if (plan.ticket() == improvingTicket) {
+            improved(plan);
+        } else if (planning == null || !planning.awaited.remove(plan.ticket())) {
+            return;
+        } else if (!isPossible(plan)) {
+            fail(planning, "a node that was given layers is gone.", false);
+        } else if (planning.moves) {
+            job = null;
+            if (planning.leaving.equals(roster.leaving())) {
+                move(plan.cut(), plan.nodes(), "hands over");
+            }
+        } else {
+            planning.cut = plan.cut();
+            planning.nodes = plan.nodes();
+            holdings().cutAs(plan.cut());
+            holdings().computedBy(plan.nodes());
+            waitingFor = "nodes to load their shards";
+            clear(planning);
+        }
+        tend();
+    }
+
+    private boolean isPossible(UpkeepInput.Planned plan) {
+        return roster.hasAll(plan.nodes())
+                && holdingsOf(plan.cut(), plan.nodes()).stream().allMatch(holdings()::allows);
+    }
+
+    private void improved(UpkeepInput.Planned plan) {
+        boolean current =
+                improving == serving && job == null && roster.leaving().isEmpty();
+        improving = null;
+        lookNanos = Math.max(lookNanos, nowNanos + PAUSE_TO_SEARCH * plan.searchNanos());
+        List<Holding> better = holdingsOf(plan.cut(), plan.nodes());
+        if (current && !better.isEmpty() && !better.equals(refused) && isPossible(plan)) {
+            refused = better;
+            move(plan.cut(), plan.nodes(), "that is faster");
+        }
+    }
+
+    private void notPlanned(UpkeepInput.NotPlanned refusal) {
+        Job planning = job;
+        if (refusal.ticket() == improvingTicket) {
+            improving = null;
+        } else if (planning == null || !planning.awaited.remove(refusal.ticket())) {
+            return;
+        } else if (planning.moves
+                && refusal.impossible()
+                && !planning.outdated
+                && planning.leaving.equals(roster.leaving())) {
+            job = null;
+            drain();
+        } else {
+            fail(planning, refusal.why(), refusal.impossible());
+        }
+        tend();
+    }
+
+    /** No node can take over from one that wants to go. */
+    private void drain() {
+        if (!draining) {
+            note(true, "a node wants to go and nobody can take its layers over; no new requests are taken");
+        }
+        waitingFor = "nodes to join";
+        draining = answers.getAsInt() > 0;
+        if (draining) {
+            retryNanos = after(DRAINING);
+        } else {
+            serving = null;
+            effects.add(new UpkeepEffect.Watch(Set.of()));
+        }
+    }
+
+    /** Loads what is missing while the present way serves, then moves. */
+    private void move(List<LayerRange> cut, List<NodeId> nodes, String why) {
+        note(false, "layers move: " + why);
+        draining = false;
+        job = new Job(true);
+        job.cut = cut;
+        job.nodes = nodes;
+        clear(job);
+    }
+
+    /** A node that lacks the memory for its new layers first drops all that it does not compute. */
+    private void clear(Job running) {
+        running.phase = Phase.CLEARING;
+        Set<Holding> stay = new HashSet<>(holdingsOf(running.cut, running.nodes));
+        if (serving != null) {
+            stay.addAll(holdingsOf(serving.cut(), serving.nodes()));
+        }
+        for (NodeId node : new LinkedHashSet<>(running.nodes)) {
+            List<Holding> loaded = roster.holdings(node);
+            long bytes = Stream.concat(
+                            loaded.stream(),
+                            stay.stream().filter(holding -> holding.node().equals(node)))
+                    .distinct()
+                    .mapToLong(holdings()::memory)
+                    .sum();
+            if (bytes > roster.memoryBytes(node)) {
+                loaded.stream()
+                        .filter(holding -> !stay.contains(holding))
+                        .forEach(holding -> running.awaited.add(unload(holding)));
+            }
+        }
+        proceed(running);
+    }
+
+    /** Goes on to the next phase once every load or unload of this one is answered. */
+    private void proceed(Job running) {
+        if (running.awaited.isEmpty() && running.phase == Phase.CLEARING && roster.hasAll(running.nodes)) {
+            running.phase = Phase.LOADING;
+            loadStages(running);
+        }
+        if (!running.awaited.isEmpty()) {
+            return;
+        }
+        if (running.failure != null || !roster.hasAll(running.nodes)) {
+            fail(running, Objects.requireNonNullElse(running.failure, "a node that was given layers is gone."), false);
+        } else if (running.moves) {
+            tryAll(running, List.of(running.nodes));
+        } else {
+            holdings().computedBy(running.nodes);
+            effects.add(new UpkeepEffect.Covered(running.cut.size()));
+            tryAll(running, holdings().standing().ways());
+        }
+    }
+
+    private void loadStages(Job running) {
+        Standing then = holdings().standing(running.cut).computedBy(running.nodes);
+        List<Holding> stages = holdingsOf(running.cut, running.nodes);
+        for (int shard = 0; shard < stages.size(); shard++) {
+            if (!running.moves || !holdings().holds(stages.get(shard))) {
+                running.awaited.add(
+                        load(stages.get(shard), shard, running.moves ? then.besides(shard) : null, Purpose.STAGE));
+            }
+        }
+        running.unusable.addAll(running.awaited);
+    }
+
+    private long load(Holding holding, int shard, @Nullable List<NodeId> neighbours, Purpose purpose) {
+        transfers.put(++tickets, new Transfer(holding, purpose));
+        effects.add(new UpkeepEffect.Load(tickets, holding.node(), shard, holding.layers(), neighbours));
+        return tickets;
+    }
+
+    /** Answers that wait go on as soon as every node has its first layers. */
+    private void usable(long ticket) {
+        Job loading = job;
+        if (loading != null
+                && loading.unusable.remove(ticket)
+                && loading.unusable.isEmpty()
+                && !loading.awaited.isEmpty()
+                && !loading.moves
+                && loading.failure == null
+                && answers.getAsInt() > 0
+                && roster.hasAll(loading.nodes)) {
+            Way early = launch(loading, loading.nodes);
+            note(
+                    false,
+                    "answers go on while layers still come, epoch "
+                            + early.epoch().number());
+        }
+    }
+
+    /** @param failure null if the load or unload succeeded */
+    private void transferred(long ticket, @Nullable String failure) {
+        Transfer transfer = transfers.remove(ticket);
+        if (transfer == null) {
+            return;
+        }
+        Holding holding = transfer.holding();
+        if (transfer.purpose() != Purpose.UNLOAD && failure == null && roster.has(holding.node())) {
+            holdings().add(holding);
+            roster.loaded(holding.node()).add(holding.layers());
+            untidy |= !holdings().isWanted(holding);
+        }
+        if (transfer.purpose() == Purpose.SPARE) {
+            holdings().made(holding, failure == null);
+            if (failure != null) {
+                note(true, "a spare for layers " + holding.layers() + " is missing: " + failure);
+            }
+        }
+        Job running = job;
+        if (running != null && running.awaited.remove(ticket)) {
+            if (transfer.purpose() == Purpose.STAGE && running.failure == null) {
+                running.failure = failure;
+            }
+            usable(ticket);
+            proceed(running);
+        }
+        tend();
+    }
+
+    private void tryAll(Job running, List<List<NodeId>> ways) {
+        running.phase = Phase.TRYING;
+        running.untried.addAll(ways);
+        running.patience = ways.size() > 1 ? PATIENCE_WITH_CHOICE : PATIENCE;
+        if (running.tried == null) {
+            tryNext(running, "no way through the machines that are here works.");
+        } else if (running.passed) {
+            use(running.tried, running);
+        } else {
+            running.deadlineNanos = after(PATIENCE_WITH_CHOICE);
+        }
+    }
+
+    /** @param why the way before has failed */
+    private void tryNext(Job running, String why) {
+        String reason = why;
+        for (List<NodeId> nodes = running.untried.poll(); nodes != null; nodes = running.untried.poll()) {
+            if (roster.hasAll(nodes)) {
+                launch(running, nodes);
+                running.deadlineNanos = running.withAnswers ? after(running.patience) : NEVER;
+                return;
+            }
+            reason = "a node that was given a shard is gone.";
+        }
+        failures += running.moves ? 0 : 1;
+        fail(running, reason, false);
+    }
+
+    private Way launch(Job running, List<NodeId> nodes) {
+        var way = new Way(nextEpoch, running.cut, nodes);
+        nextEpoch = nextEpoch.next();
+        running.nodes = nodes;
+        running.tried = way;
+        running.passed = false;
+        running.withAnswers = serving == null && answers.getAsInt() > 0;
+        var watched = new HashSet<>(nodes);
+        if (serving != null) {
+            watched.addAll(serving.nodes());
+        } else if (running.phase == Phase.TRYING) {
+            waitingFor = "a canary token to pass through all stages";
+        }
+        effects.add(new UpkeepEffect.Watch(watched));
+        effects.add(
+                running.withAnswers
+                        ? new UpkeepEffect.TryWithAnswers(way)
+                        : new UpkeepEffect.Try(way, running.patience));
+        return way;
+    }
+
+    private void passed(Epoch epoch) {
+        Job running = job;
+        if (running == null || running.tried == null || !running.tried.epoch().equals(epoch)) {
+            return;
+        }
+        running.passed = true;
+        if (running.phase == Phase.TRYING) {
+            use(running.tried, running);
+            tend();
+        }
+    }
+
+    private void notPassed(Epoch epoch, String why) {
+        Job running = job;
+        if (running == null || running.tried == null || !running.tried.epoch().equals(epoch)) {
+            return;
+        }
+        running.tried = null;
+        running.deadlineNanos = NEVER;
+        if (running.phase != Phase.TRYING) {
+            return;
+        }
+        if (running.outdated) {
+            fail(running, why, false);
+        } else {
+            note(true, why);
+            tryNext(running, why);
+        }
+        tend();
+    }
+
+    private void fail(Job failed, String why, boolean impossible) {
+        job = null;
+        untidy = true;
+        if (serving != null
+                && isForLackOfMemory(why)
+                && roster.leaving().stream().anyMatch(serving::runsOn)) {
+            interrupt(
+                    serving,
+                    "no node has room for its old and its new layers at once, so answers wait for the hand-over");
+            roster.leaving().forEach(holdings()::without);
+        } else if (serving != null) {
+            note(true, "layers stay where they are: " + why);
+            effects.add(new UpkeepEffect.Watch(Set.copyOf(serving.nodes())));
+            retryNanos = after(RETRY);
+        } else if (!failed.outdated && !failed.moves) {
+            // When a node's refusal comes again, the planner has found no other node.
+            boolean lacksMemory = impossible || why.equals(trouble) && isForLackOfMemory(why);
+            if (!why.equals(trouble)) {
+                note(
+                        true,
+                        "not ready: " + why + (why.endsWith(".") ? "" : ".") + " Trying again every " + RETRY.toMillis()
+                                + " ms.");
+            }
+            trouble = why;
+            if (interrupted != null && lacksMemory) {
+                tellWaiting(
+                        "the swarm waits for a node to join: those that are left cannot hold the model. Start a node.");
+            }
+            retryNanos = after(RETRY);
+        }
+    }
+
+    /** A node's refusal comes as text. */
+    private static boolean isForLackOfMemory(String refusal) {
+        return refusal.contains("compute.memoryBytes");
+    }
+
+    private void use(Way way, Job running) {
+        if (!roster.hasAll(way.nodes())) {
+            fail(running, "a node was lost just after the canary token had passed.", false);
+            return;
+        }
+        if (serving != null) {
+            effects.add(new UpkeepEffect.Suspend(serving, "layers move to another node"));
+        }
+        job = null;
+        serving = way;
+        interrupted = null;
+        trouble = null;
+        failures = 0;
+        needed = 1; // From now on, the nodes that are left must do.
+        refused = List.of();
+        untidy = false;
+        lookNanos = lookNanos == NEVER ? after(LOOK_AGAIN) : lookNanos;
+        tellWaiting("");
+        holdings().cutAs(way.cut());
+        holdingsOf(way.cut(), way.nodes()).forEach(holdings()::add);
+        holdings().computedBy(way.nodes());
+        effects.add(new UpkeepEffect.Watch(Set.copyOf(way.nodes())));
+        Standing now = holdings().standing();
+        int beforeSpares = effects.size();
+        unloadUnwanted();
+        makeSpares();
+        effects.add(beforeSpares, new UpkeepEffect.Use(way, holdings().planned()));
+        for (int shard = 0; shard < way.cut().size(); shard++) {
+            List<NodeId> holders = now.holders().get(shard);
+            for (NodeId spare : holders.subList(1, holders.size())) {
+                effects.add(new UpkeepEffect.Introduce(spare, shard, way.cut().get(shard), now.besides(shard)));
+            }
+        }
+    }
+
+    // -------------------------------------------------------------------------------------------- small
+
+    private static List<Holding> holdingsOf(List<LayerRange> cut, List<NodeId> nodes) {
+        return IntStream.range(0, cut.size())
+                .mapToObj(shard -> new Holding(nodes.get(shard), cut.get(shard)))
+                .toList();
+    }
+
+    private Holdings holdings() {
+        return Objects.requireNonNull(holdings, "the model is not known yet");
+    }
+
+    private long after(Duration time) {
+        return nowNanos + time.toNanos();
+    }
+
+    private void tellWaiting(String reason) {
+        if (!reason.equals(toldWaiting)) {
+            toldWaiting = reason;
+            effects.add(new UpkeepEffect.Waiting(reason));
+        }
+    }
+
+    private void note(boolean warning, String text) {
+        effects.add(new UpkeepEffect.Note(warning, text));
+    }
+}

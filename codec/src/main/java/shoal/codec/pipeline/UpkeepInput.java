@@ -1,0 +1,65 @@
+package shoal.codec.pipeline;
+
+import java.util.List;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+
+/** What can happen to {@link Upkeep}. */
+public sealed interface UpkeepInput {
+    /** The model is known; this comes once. @param cut its shards, or any first cut of an unsplit one */
+    record Found(ModelParts parts, List<LayerRange> cut) implements UpkeepInput {}
+
+    /** These compute, as another coordinator has placed them. */
+    record Inherit(List<LayerRange> cut, List<NodeId> nodes) implements UpkeepInput {}
+
+    /** This coordinator gives the work from now on. */
+    record Work() implements UpkeepInput {}
+
+    /** Another coordinator gives the work. */
+    record Rest() implements UpkeepInput {}
+
+    /** A node is new, is there again, or has ended its rest. */
+    record Came(Member node) implements UpkeepInput {}
+
+    /** A known node has reported again. */
+    record Described(Member node) implements UpkeepInput {}
+
+    /** A node has not answered a question. It gets no new work, but may still compute. */
+    record Silent(NodeId node) implements UpkeepInput {}
+
+    /** A node has died, is cut off, or was removed from the swarm. */
+    record Went(NodeId node, String why) implements UpkeepInput {}
+
+    record WantsToLeave(NodeId node) implements UpkeepInput {}
+
+    /** A node computes much slower than it did. */
+    record Slow(NodeId node) implements UpkeepInput {}
+
+    /** A way does not work, though no node is known to be lost. */
+    record Faulty(Epoch epoch) implements UpkeepInput {}
+
+    /** A node knows of this epoch, perhaps from another coordinator. */
+    record HeardOf(Epoch epoch) implements UpkeepInput {}
+
+    /** @param cut empty if an improvement was asked for and there is none */
+    record Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos) implements UpkeepInput {}
+
+    /** @param impossible whether the nodes cannot hold the model; otherwise the planning itself failed */
+    record NotPlanned(long ticket, String why, boolean impossible) implements UpkeepInput {}
+
+    /** The first layers of a load can be computed, while the others still come. */
+    record Usable(long ticket) implements UpkeepInput {}
+
+    /** A load or an unload is done. */
+    record Loaded(long ticket) implements UpkeepInput {}
+
+    record NotLoaded(long ticket, String why) implements UpkeepInput {}
+
+    /** The canary token has passed every stage. */
+    record Passed(Epoch epoch) implements UpkeepInput {}
+
+    record NotPassed(Epoch epoch, String why) implements UpkeepInput {}
+
+    record Tick() implements UpkeepInput {}
+}

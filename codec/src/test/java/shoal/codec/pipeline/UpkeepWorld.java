@@ -1,0 +1,402 @@
+package shoal.codec.pipeline;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.sim.SimMachine;
+import shoal.codec.sim.Simulation;
+
+/**
+ * Machines in virtual time around the real {@link Upkeep}, {@link Liveness} and planner. Loading and canaries take their time, a node
+ * refuses layers that it has no memory for, and every effect is checked against what the nodes really hold.
+ */
+final class UpkeepWorld {
+    static final long LAYER_BYTES = 100;
+    private static final NodeId COORDINATOR = id(-1);
+
+    final Simulation simulation;
+    final RandomGenerator random;
+    final Upkeep upkeep;
+    final List<Node> nodes = new ArrayList<>();
+    final List<Way> used = new ArrayList<>();
+
+    /** Pairs of nodes that do not reach each other. */
+    final Set<Set<NodeId>> parted = new HashSet<>();
+
+    /** Answers that run or wait. */
+    int answers;
+
+    /** The way on which answers make progress; null while they wait. */
+    @Nullable Way flowing;
+
+    int failovers;
+    String waiting = "";
+    private final ModelParts parts;
+    private final boolean split;
+    private final SimMachine<UpkeepInput, UpkeepEffect> driver;
+
+    final class Node {
+        final NodeId id = id(nodes.size());
+        final Set<LayerRange> loaded = new TreeSet<>();
+        final long memory;
+        long layerNanos = 1_000_000;
+
+        /** One way, to every other machine. */
+        long distanceNanos;
+
+        boolean alive = true;
+        boolean known;
+        boolean leaving;
+        boolean relieved;
+        String unfit = "";
+        private boolean measured;
+        private final SimMachine<Liveness.Input, Liveness.Effect> watch = simulation.drive(
+                new Liveness(Liveness.Bounds.CLOSE, Liveness.Bounds.LOOSE), new Liveness.Input.Tick(), this::watched);
+
+        private Node(long memory) {
+            this.memory = memory;
+        }
+
+        private void watched(Liveness.Effect effect) {
+            switch (effect) {
+                case Liveness.Effect.Beat(int number) ->
+                    later(1, 20, () -> {
+                        if (alive) {
+                            watch.feed(new Liveness.Input.Heard(number));
+                        }
+                    });
+                case Liveness.Effect.Lost(String why) -> {
+                    known = false;
+                    driver.feed(new UpkeepInput.Went(id, why));
+                }
+                case Liveness.Effect.Back() -> come();
+            }
+        }
+
+        private void come() {
+            known = true;
+            driver.feed(new UpkeepInput.Came(member()));
+            if (leaving) {
+                driver.feed(new UpkeepInput.WantsToLeave(id));
+            }
+        }
+
+        private Member member() {
+            return new Member(id, memory, null, loaded, Set.of(), unfit);
+        }
+
+        /** Its process ends, which its trip-wire tells. */
+        void die() {
+            alive = false;
+            later(1, 30, () -> watch.feed(new Liveness.Input.Ended()));
+            simulation.after(Duration.ofSeconds(1), watch::stop);
+        }
+
+        /** It falls silent. */
+        void freeze() {
+            alive = false;
+        }
+
+        /** Its connections close, and it never answers again. It has no trip-wire, and its process goes on. */
+        void remove() {
+            alive = false;
+            Way broken = flowing;
+            if (broken != null && broken.runsOn(id)) {
+                flowing = null;
+                driver.feed(new UpkeepInput.Faulty(broken.epoch()));
+            }
+        }
+
+        void leave() {
+            leaving = true;
+            driver.feed(new UpkeepInput.WantsToLeave(id));
+        }
+
+        void slowDown() {
+            layerNanos *= 10;
+            driver.feed(new UpkeepInput.Slow(id));
+        }
+
+        boolean computes() {
+            return upkeep.ready() != null && upkeep.ready().runsOn(id);
+        }
+
+        boolean has(int layer) {
+            return alive && loaded.stream().anyMatch(range -> range.contains(layer));
+        }
+    }
+
+    /** @param split whether each layer is a shard file; otherwise the model is cut as the planner likes */
+    UpkeepWorld(long seed, int layers, boolean split, Upkeep.Settings settings, Privacy privacy) {
+        simulation = Simulation.of(seed);
+        random = simulation.random("world", 0);
+        this.split = split;
+        List<LayerRange> ranges = IntStream.range(0, layers)
+                .mapToObj(layer -> new LayerRange(layer, layer))
+                .toList();
+        parts = new ModelParts(ranges, Collections.nCopies(layers, LAYER_BYTES), CutCosts.NONE, privacy);
+        upkeep = new Upkeep(settings, () -> answers);
+        driver = simulation.drive(upkeep, new UpkeepInput.Tick(), this::carryOut);
+        driver.feed(new UpkeepInput.Found(parts, split ? ranges : List.of(new LayerRange(0, layers - 1))));
+        driver.feed(new UpkeepInput.Work());
+    }
+
+    static NodeId id(int number) {
+        return new NodeId(Hash256.sha256(("node " + number).getBytes(StandardCharsets.UTF_8)));
+    }
+
+    /** The node comes at the next instant, so that the caller can still describe it. */
+    Node join(long memory) {
+        var node = new Node(memory);
+        nodes.add(node);
+        simulation.after(Duration.ZERO, () -> {
+            node.watch.feed(new Liveness.Input.Reached());
+            node.come();
+        });
+        return node;
+    }
+
+    void feed(UpkeepInput input) {
+        driver.feed(input);
+    }
+
+    Node node(NodeId id) {
+        return nodes.stream().filter(node -> node.id.equals(id)).findFirst().orElseThrow();
+    }
+
+    /** Whether answers go on, through nodes that are really alive. */
+    boolean serves() {
+        return flowing != null && flowing.equals(upkeep.ready()) && works(flowing);
+    }
+
+    void run(int seconds) {
+        simulation.runFor(Duration.ofSeconds(seconds));
+    }
+
+    void later(int leastMillis, int mostMillis, Runnable action) {
+        simulation.after(Duration.ofMillis(random.nextInt(leastMillis, mostMillis)), action);
+    }
+
+    private boolean works(Way way) {
+        return IntStream.range(0, way.cut().size()).allMatch(stage -> {
+            Node node = node(way.nodes().get(stage));
+            return node.alive
+                    && node.loaded.contains(way.cut().get(stage))
+                    && (stage == 0 || !parted.contains(new HashSet<>(way.nodes().subList(stage - 1, stage + 1))));
+        });
+    }
+
+    private void carryOut(UpkeepEffect effect) {
+
+        switch (effect) {
+            case UpkeepEffect.Plan plan -> later(1, 20, () -> plan(plan));
+            case UpkeepEffect.Improve wish -> later(1, 20, () -> improve(wish));
+            case UpkeepEffect.Load load -> load(load);
+            case UpkeepEffect.Unload(long ticket, NodeId id, LayerRange layers) -> {
+                Way serving = upkeep.ready();
+                assertFalse(
+                        serving != null
+                                && serving.cut().contains(layers)
+                                && serving.nodes()
+                                        .get(serving.cut().indexOf(layers))
+                                        .equals(id),
+                        "layers that compute are dropped");
+                later(1, 20, () -> {
+                    node(id).loaded.remove(layers);
+                    driver.feed(new UpkeepInput.Loaded(ticket));
+                });
+            }
+            case UpkeepEffect.Try(Way way, Duration patience) -> {
+                fly(way, false);
+                simulation.after(patience, () -> driver.feed(new UpkeepInput.NotPassed(way.epoch(), "too late")));
+            }
+            case UpkeepEffect.TryWithAnswers(Way way) -> fly(way, true);
+            case UpkeepEffect.Use(Way way, Standing _) -> {
+                assertTrue(
+                        used.isEmpty() || used.getLast().epoch().compareTo(way.epoch()) < 0, "an epoch is used twice");
+                used.add(way);
+                flowing = way;
+            }
+            case UpkeepEffect.Suspend(Way way, String why) -> {
+                flowing = way.equals(flowing) ? null : flowing;
+                failovers += why.contains("which ran layers") ? 1 : 0;
+            }
+            case UpkeepEffect.StandBy(var spares) -> {
+                for (int stage = 0; stage < spares.size(); stage++) {
+                    assertTrue(spares.get(stage) == null
+                            || parts.allows(
+                                    spares.get(stage), used.getLast().cut().get(stage)));
+                }
+            }
+            case UpkeepEffect.Watch(Set<NodeId> close) ->
+                nodes.stream()
+                        .filter(node -> node.known)
+                        .forEach(node -> node.watch.feed(new Liveness.Input.Serves(close.contains(node.id))));
+            case UpkeepEffect.Relieve(NodeId id) -> {
+                Node node = node(id);
+                assertTrue(node.leaving && !node.computes(), "a node that computes is let go");
+                if (!node.relieved) {
+                    node.relieved = true;
+                    node.die();
+                }
+            }
+            case UpkeepEffect.Waiting(String reason) -> waiting = reason;
+            case UpkeepEffect.Discover _,
+                    UpkeepEffect.Distrust _,
+                    UpkeepEffect.Introduce _,
+                    UpkeepEffect.Covered _,
+                    UpkeepEffect.Note _ -> {}
+        }
+    }
+
+    private void load(UpkeepEffect.Load load) {
+        Node node = node(load.node());
+        LayerRange layers = load.layers();
+        assertTrue(parts.allows(node.id, layers), "a stranger is given private layers");
+        boolean here = node.loaded.contains(layers);
+        if (!here) {
+            later(50, 200, () -> driver.feed(new UpkeepInput.Usable(load.ticket())));
+        }
+        whenAlive(node, here ? 1 : 200, here ? 2 : 1500, () -> {
+            long taken = node.loaded.stream()
+                    .filter(other -> other.last() < layers.first() || other.first() > layers.last())
+                    .mapToLong(parts::weights)
+                    .sum();
+            if (!here && taken + parts.weights(layers) > node.memory) {
+                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it needs a larger compute.memoryBytes"));
+            } else {
+                node.loaded.add(layers);
+                node.measured = true;
+                driver.feed(new UpkeepInput.Loaded(load.ticket()));
+            }
+        });
+    }
+
+    /** A frozen node answers when it thaws, unless it was given up by then. */
+    private void whenAlive(Node node, int leastMillis, int mostMillis, Runnable action) {
+        later(leastMillis, mostMillis, () -> {
+            if (node.alive) {
+                action.run();
+            } else if (node.known) {
+                whenAlive(node, 50, 100, action);
+            }
+        });
+    }
+
+    /** A canary that goes with the answers waits for layers that still come. Nothing tells of one that is lost. */
+    private void fly(Way way, boolean waits) {
+        later(10, 100, () -> {
+            if (works(way)) {
+                driver.feed(new UpkeepInput.Passed(way.epoch()));
+            } else if (waits && upkeep.epoch().equals(way.epoch())) {
+                fly(way, true);
+            }
+        });
+    }
+
+    private PlacementPlanner.Question question(
+            List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without) {
+        nodes.stream()
+                .filter(node -> node.known && node.alive)
+                .forEach(node -> driver.feed(new UpkeepInput.Described(node.member())));
+        List<PlacementPlanner.Candidate> candidates = nodes.stream()
+                .filter(node -> node.known && !node.leaving && node.unfit.isEmpty() && !node.id.equals(without))
+                .map(node -> new PlacementPlanner.Candidate(
+                        node.id,
+                        node.memory,
+                        IntStream.range(0, ranges.size())
+                                .filter(part -> node.member().has(ranges.get(part)))
+                                .boxed()
+                                .collect(Collectors.toSet()),
+                        null,
+                        ranges.stream()
+                                .map(range -> range.count() * (node.measured ? node.layerNanos : 1_000_000))
+                                .toList(),
+                        node.measured ? PlacementPlanner.Doubt.NONE : PlacementPlanner.Doubt.GUESS))
+                .toList();
+        LinkTimes links =
+                (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS + Math.max(distance(from), distance(to));
+        return new PlacementPlanner.Question(
+                ranges.stream().map(parts::weights).toList(),
+                candidates,
+                COORDINATOR,
+                links,
+                sequences,
+                keep,
+                CutCosts.NONE,
+                parts.privacyOf(ranges));
+    }
+
+    private long distance(NodeId id) {
+        return id.equals(COORDINATOR) ? 0 : node(id).distanceNanos;
+    }
+
+    private void plan(UpkeepEffect.Plan wish) {
+        String refusal = "";
+        for (NodeId without : Arrays.asList(wish.suspect(), null)) {
+            for (List<LayerRange> ranges :
+                    wish.keep() ? List.of(wish.cut(), parts.ranges()) : List.of(parts.ranges())) {
+                try {
+                    tell(
+                            wish.ticket(),
+                            ranges,
+                            PlacementPlanner.place(question(ranges, wish.sequences(), wish.keep(), without)));
+                    return;
+                } catch (PlacementPlanner.NoPlacementException tooFew) {
+                    refusal = tooFew.getMessage();
+                }
+            }
+        }
+        driver.feed(new UpkeepInput.NotPlanned(wish.ticket(), refusal, true));
+    }
+
+    private void improve(UpkeepEffect.Improve wish) {
+        var now = new ArrayList<List<NodeId>>();
+        for (int stage = 0; stage < wish.way().cut().size(); stage++) {
+            now.addAll(Collections.nCopies(
+                    wish.way().cut().get(stage).count(),
+                    List.of(wish.way().nodes().get(stage))));
+        }
+        PlacementPlanner.Question question = question(parts.ranges(), wish.sequences(), false, null);
+        try {
+            tell(
+                    wish.ticket(),
+                    parts.ranges(),
+                    Moving.choose(question, PlacementPlanner.place(question), new Placement(now)));
+        } catch (PlacementPlanner.NoPlacementException tooFew) {
+            driver.feed(new UpkeepInput.NotPlanned(wish.ticket(), tooFew.getMessage(), true));
+        }
+    }
+
+    private void tell(long ticket, List<LayerRange> ranges, @Nullable PlacementPlan plan) {
+        var cut = new ArrayList<LayerRange>();
+        var computing = new ArrayList<NodeId>();
+        for (PlacementPlan.Run run : plan == null ? List.<PlacementPlan.Run>of() : plan.runs()) {
+            List<LayerRange> own = ranges.subList(run.firstPart(), run.lastPart() + 1);
+            for (LayerRange layers : split || ranges != parts.ranges()
+                    ? own
+                    : List.of(
+                            new LayerRange(own.getFirst().first(), own.getLast().last()))) {
+                cut.add(layers);
+                computing.add(run.node());
+            }
+        }
+        driver.feed(new UpkeepInput.Planned(ticket, cut, computing, 0));
+    }
+}
