@@ -380,7 +380,7 @@ class HouseTest {
         may("bench.precision", "verticles.cli.files");
         may("bench.scale", "bench.report", "codec.swarm.world");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
-        may("bench.serving", "verticles.cli.files");
+        may("bench.serving", "verticles.cli.files", "verticles.path", "codec.base");
         may("bench.race", "verticles.cli.files");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
         may(

@@ -306,6 +306,9 @@ public final class EnvelopeCodec {
                     if (task.draftBlock()) {
                         json.put("draft_block", true);
                     }
+                    if (task.runsAhead()) {
+                        json.put("runs_ahead", true);
+                    }
                     if (!task.copies().positions().isEmpty()) {
                         ArrayNode copies = json.putArray("copies");
                         task.copies()
@@ -620,7 +623,8 @@ public final class EnvelopeCodec {
                         copies(json),
                         json.integerOr("context_length", 0),
                         json.integerOr("snapshot_pages", 0),
-                        json.flagOr("draft_block", false));
+                        json.flagOr("draft_block", false),
+                        json.flagOr("runs_ahead", false));
             case Command.StandBy.NAME -> new Result.StandsBy(json.integer("shard_id"));
             case Command.Generate.NAME ->
                 new Result.Generated(

@@ -347,6 +347,7 @@ public sealed interface Result {
      * @param contextLength the longest sequence that it takes; 0 from an older node
      * @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has neither
      * @param draftBlock whether it can guess tokens ahead
+     * @param runsAhead whether it knows slices with hidden or unverified tokens, and barriers
      */
     record TaskAccepted(
             long pipeline,
@@ -359,10 +360,38 @@ public sealed interface Result {
             HeldCopies copies,
             int contextLength,
             int snapshotPages,
-            boolean draftBlock)
+            boolean draftBlock,
+            boolean runsAhead)
             implements Result {
         public TaskAccepted {
             requireRange("snapshot_pages", snapshotPages, 0, Integer.MAX_VALUE);
+        }
+
+        public TaskAccepted(
+                long pipeline,
+                int stage,
+                boolean open,
+                int pages,
+                boolean fresh,
+                String order,
+                int outrankedBy,
+                HeldCopies copies,
+                int contextLength,
+                int snapshotPages,
+                boolean draftBlock) {
+            this(
+                    pipeline,
+                    stage,
+                    open,
+                    pages,
+                    fresh,
+                    order,
+                    outrankedBy,
+                    copies,
+                    contextLength,
+                    snapshotPages,
+                    draftBlock,
+                    false);
         }
 
         public TaskAccepted(

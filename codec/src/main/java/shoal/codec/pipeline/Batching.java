@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.Slice;
@@ -12,7 +13,7 @@ import shoal.codec.wire.Slice;
 /**
  * Cuts what is ready into micro-batches of like length. Tokens of those who wait for their next one come first, an equal share in each
  * micro-batch; beside them goes a part of one prompt, which {@link PartSizing} keeps so short that the step takes less than twice as long.
- * A sequence is in one micro-batch at a time, but for the parts of a prompt, which follow one another.
+ * A sequence is in one micro-batch at a time, but for the parts of a prompt and for guesses that {@link RunAhead run ahead}.
  */
 final class Batching {
     /** While nothing is known about times. */
@@ -22,7 +23,7 @@ final class Batching {
     static final int MOST_CHUNK = 256;
 
     /** From here on, guesses pay. */
-    private static final int SLOW_LINK_MICROS = 3000;
+    static final int SLOW_LINK_MICROS = 3000;
 
     /** A pause between two parts is negligible if a part takes so many times as long. */
     private static final int NEGLIGIBLE = 100;
@@ -36,6 +37,7 @@ final class Batching {
     private final Residents residents;
     private final CostModel cost;
     private final Drafting drafting;
+    private final RunAhead runAhead;
     private final SliceSnapshots snapshots;
     private final DraftDepth draftDepth = new DraftDepth();
     private StageTraits traits = StageTraits.PLAIN;
@@ -56,7 +58,8 @@ final class Batching {
     /** What the last part that had a micro-batch for itself took. */
     private long partMicros = Long.MAX_VALUE;
 
-    Batching(Residents residents, CostModel cost, Drafting drafting) {
+    Batching(Residents residents, CostModel cost, Drafting drafting, RunAhead runAhead) {
+        this.runAhead = runAhead;
         this.residents = residents;
         this.cost = cost;
         this.drafting = drafting;
@@ -65,6 +68,7 @@ final class Batching {
 
     void setStages(int count, StageTraits theirs) {
         traits = theirs;
+        runAhead.setTraits(theirs);
         stages = count;
     }
 
@@ -76,12 +80,21 @@ final class Batching {
     MicroBatch batch(int number, long nowNanos, long patienceNanos) {
         var batch = new MicroBatch(number, slices(), List.copyOf(sequences), refill, nowNanos, patienceNanos);
         batch.hasPart = hasPart;
+        batch.line = sequences.getFirst().ahead.line;
+        batch.shown = IntStream.range(0, slices.size())
+                .mapToObj(i -> traits.hasStrangers() || sequences.get(i).ahead.runsAhead
+                        ? slices.get(i).hidden()
+                        : slices.get(i))
+                .toList();
         batch.stepMicros = stepMicros;
         return batch;
     }
 
     /** @param micros that it took through all stages, without waiting for other micro-batches */
     void learn(MicroBatch batch, List<Integer> busyMicros, double micros) {
+        if (batch.runsAhead()) {
+            return;
+        }
         if (!batch.hasPart) {
             batch.sequences.forEach(sequence -> sequence.step.measured(micros));
             return;
@@ -159,6 +172,24 @@ final class Batching {
         return refillYields ? nextWork(limit) || nextRefill() : nextRefill() || nextWork(limit);
     }
 
+    /** Fills slices and sequences with guesses behind those on their way. A prompt or a refill comes first. @return false if there are none */
+    boolean nextGuesses() {
+        clear();
+        if (!runAhead.isEnabled() || decoding() < residents.active().size()) {
+            return false;
+        }
+        for (Sequence sequence : inTurn()) {
+            Slice guesses = runAhead.next(sequence);
+            Slice listed = guesses == null ? null : snapshots.forGuesses(sequence, guesses);
+            if (listed != null) {
+                sequence.ahead.live++;
+                add(sequence, listed);
+                return true;
+            }
+        }
+        return false;
+    }
+
     private boolean nextWork(int limit) {
         clear();
         refillYields = false;
@@ -204,7 +235,7 @@ final class Batching {
             if (slices.size() == share || room < Sequence.MOST_CATCH_UP) {
                 return;
             }
-            boolean isReady = sequence.inFlight == 0 && sequence.decodes();
+            boolean isReady = sequence.isFree() && sequence.decodes() && !runAhead.holdsBack(sequence);
             if (isReady && sequence.active && !sequence.putBack && residents.grow(sequence)) {
                 add(sequence, snapshots.forWork(sequence, step(sequence, drafts)));
             }
@@ -220,14 +251,17 @@ final class Batching {
 
     private Slice step(Sequence sequence, boolean drafts) {
         Slice plain = slice(sequence, sequence.size() - sequence.computed);
-        int left = sequence.request.maxTokens() - sequence.generated() - 1;
-        if (!drafts || !sequence.request.drafts() || plain.tokenCount() > 1) {
+        int left = sequence.mostGuesses();
+        boolean byModel = runAhead.guessesFor(sequence);
+        sequence.ahead.runsAhead = byModel && plain.tokenCount() == 1 && runAhead.canHide(sequence);
+        if (!drafts && !byModel || !runAhead.mayDraft(sequence) || plain.tokenCount() > 1) {
             return plain;
         }
-        List<Integer> draft = draft(sequence, left);
+        List<Integer> draft = byModel ? runAhead.first(sequence, window()) : draft(sequence, left);
         boolean fits = draft.isEmpty() || residents.pool.grow(sequence.pages, sequence.size() + draft.size());
         return plain.withDraft(
-                fits ? draft : List.of(), traits.draftBlock() && left > draftDepth.depth() ? draftDepth.depth() : 0);
+                fits ? draft : List.of(),
+                !byModel && traits.draftBlock() && left > draftDepth.depth() ? draftDepth.depth() : 0);
     }
 
     private List<Integer> draft(Sequence sequence, int left) {

@@ -12,6 +12,7 @@ final class CostModel {
     private List<CostLine> stages = List.of();
     private long seen;
     private int inWindow;
+    private boolean linksChanged;
     private double leastBetween = Double.MAX_VALUE;
     private double leastBetweenBefore = Double.MAX_VALUE;
 
@@ -32,12 +33,22 @@ final class CostModel {
             most = Math.max(most, micros.get(stage));
         }
         slowest.learn(tokens, most);
+        if (linksChanged) {
+            linksChanged = false;
+            leastBetween = Double.MAX_VALUE;
+            leastBetweenBefore = Double.MAX_VALUE;
+        }
         leastBetween = Math.min(leastBetween, Math.max(0, betweenMicros));
         seen++;
         if (!queued && ++inWindow % WINDOW == 0) {
             leastBetweenBefore = leastBetween;
             leastBetween = Double.MAX_VALUE;
         }
+    }
+
+    /** Other nodes compute now, perhaps far away. The old least time holds only until the next micro-batch is back. */
+    void forgetLinks() {
+        linksChanged = true;
     }
 
     /** Whether it has seen enough to be asked. */

@@ -46,7 +46,7 @@ final class Framing {
         }
         int last = group == null ? stages - 1 : group.last();
         to.add(new Effect.Send(
-                new Frame.TokenBatch(new BatchHead(pipeline, epoch, batch.number, 0, last, batch.slices), ids)));
+                new Frame.TokenBatch(new BatchHead(pipeline, epoch, batch.number, 0, last, batch.shown), ids)));
     }
 
     /** How a sequence's tokens are to be chosen. */

@@ -31,6 +31,17 @@ final class MicroBatch {
     /** Whether no stage had anything else to do while it was under way. */
     boolean alone;
 
+    /** The slices as the stages see them. */
+    List<Slice> shown;
+
+    /** Of the guesses that it holds, if it runs ahead. */
+    int line;
+
+    /** Whether it is one slice of guesses behind others that are still on their way. */
+    boolean runsAhead() {
+        return slices.getFirst().unverified() > 0;
+    }
+
     /** Whether it is the token that tries the stages. */
     boolean isCanary() {
         return sequences.isEmpty();
@@ -60,6 +71,7 @@ final class MicroBatch {
             long patienceNanos) {
         this.number = number;
         this.slices = slices;
+        this.shown = slices;
         this.sequences = sequences;
         this.refill = refill;
         this.sentNanos = sentNanos;

@@ -317,6 +317,7 @@ final class Residents {
     void interrupt() {
         for (Sequence sequence : List.copyOf(active)) {
             sequence.inFlight = 0;
+            sequence.ahead.interrupt();
             if (sequence.parent != null) {
                 recompute(sequence);
             }

@@ -28,6 +28,9 @@ import shoal.codec.wire.TokenLogprob;
  * take over are filled up from them, or from what the stage before has logged, and each generation goes on where it stood.
  */
 public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effect> {
+    /** {@link Effect.Guess} comes for at most so many generations at a time. */
+    public static final int MOST_GUESSED_SEQUENCES = RunAhead.MOST_SEQUENCES;
+
     /** Names the sequence of the token that tries a pipeline. */
     private static final long CANARY = 0;
 
@@ -211,6 +214,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** Whoever asked is gone. */
         record Cancel(long session) implements Input {}
 
+        /** The answer to an {@link Effect.Guess}; it may be empty. @param firstPosition the number of tokens that were given */
+        record Guessed(long session, int line, int firstPosition, List<Integer> tokens) implements Input {}
+
         record Tick() implements Input {}
     }
 
@@ -232,6 +238,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          * @param scores of each token of the prompt but the first, if they were asked for
          */
         record PromptRead(long session, int cached, List<Frame.SampledToken> scores) implements Effect {}
+
+        /**
+         * To the draft model, if {@link #withDraftModel} applies. It must be answered by {@link Input.Guessed}.
+         *
+         * @param line goes back with the answer
+         * @param sure how many of the tokens are no guesses
+         * @param most guesses that are wanted after the tokens
+         */
+        record Guess(long session, int line, List<Integer> tokens, int sure, int most, Sampling sampling)
+                implements Effect {}
 
         /** One more token for whoever asked. */
         record Emit(long session, int token, float logProbability, List<TokenLogprob> top, SamplingState state)
@@ -259,6 +275,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final Residents residents;
     private final CostModel cost = new CostModel();
     private final Batching batching;
+    private final RunAhead runAhead;
     private final StageLoad load = new StageLoad();
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
@@ -290,7 +307,14 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         this.framing = new Framing(pipeline);
         this.settings = settings;
         this.residents = new Residents(settings.maxActive(), settings.maxKept());
-        this.batching = new Batching(residents, cost, drafting);
+        this.runAhead = new RunAhead(residents, cost);
+        this.batching = new Batching(residents, cost, drafting, runAhead);
+    }
+
+    /** Asks for {@link Effect.Guess} where the stages are far apart. */
+    public Scheduler withDraftModel() {
+        runAhead.enable();
+        return this;
     }
 
     /** Asks for {@link Effect.PromptRead} on each hit of the prefix cache. It is off by default, since older callers have no case for it. */
@@ -358,6 +382,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public List<Effect> handle(Input input, long nowNanos) {
         effects.clear();
         news.clear();
+        runAhead.at(nowNanos);
         switch (input) {
             case Input.Submit(Request request) -> submit(request, nowNanos);
             case Input.Ready ready -> ready(ready, nowNanos);
@@ -377,6 +402,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                     fail(sequence, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
                 }
             }
+            case Input.Guessed answer -> {
+                Sequence sequence = sequences.get(answer.session());
+                if (sequence != null) {
+                    runAhead.guessed(sequence, answer, nowNanos);
+                }
+            }
             case Input.Tick() -> tick(nowNanos);
         }
         switch (state) {
@@ -394,7 +425,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (MicroBatch batch : underWay.values()) {
             deadline = Math.min(deadline, batch.deadlineNanos);
         }
-        return deadline;
+        return Math.min(deadline, runAhead.wakeNanos());
     }
 
     // ---------------------------------------------------------------------------------------- generations
@@ -493,6 +524,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         stages = ready.stages();
         batching.setStages(stages, ready.traits());
         load.reset(stages, fresh);
+        cost.forgetLinks();
         residents.pool.setCapacity(ready.pages(), ready.traits().rooms());
         takeOver(fresh, ready.copies());
         residents.shrink();
@@ -582,6 +614,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             sequence.inFlight--;
             if (batch.refill != null) {
                 refilled(sequence, slice);
+            } else if (batch.runsAhead()) {
+                ranAhead(batch, result.tokens());
             } else {
                 List<Frame.SampledToken> tokens = sampled.getOrDefault(slice.session(), List.of());
                 batching.learnDraft(batch, tokens.size() - 1, nowNanos - batch.sentNanos);
@@ -589,6 +623,21 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.guessed(slice, result.guesses());
             }
             isBack(sequence);
+        }
+    }
+
+    /** The slice counts only if every guess before it was right, and their results have come. */
+    private void ranAhead(MicroBatch batch, List<Frame.SampledToken> tokens) {
+        Sequence sequence = batch.sequences.getFirst();
+        Slice slice = batch.slices.getFirst();
+        if (!sequence.ahead.isBack(batch.line) || sequence.over) {
+            drafted += slice.tokenCount();
+        } else if (slice.firstPosition() != sequence.computed) {
+            sequence.ahead.drop();
+        } else {
+            drafted++;
+            accepted++;
+            computed(sequence, slice, tokens);
         }
     }
 
@@ -612,7 +661,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         long sum = result.busyMicros().stream().mapToLong(Integer::longValue).sum();
         long between = (nowNanos - batch.sentNanos) / 1000 - sum;
-        cost.learn(batch.tokens, result.busyMicros(), between, batch.hasPart && !batch.alone);
+        cost.learn(batch.tokens, result.busyMicros(), between, (batch.hasPart || batch.runsAhead()) && !batch.alone);
         batching.learn(batch, result.busyMicros(), sum + (batch.alone ? between : cost.betweenMicros()));
         if (batch.alone && batch.tokens == 1) {
             hops.add(between, stages + 1);
@@ -736,7 +785,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             Sequence sequence = batch.sequences.get(i);
             Slice slice = batch.slices.get(i);
             sequence.inFlight--;
-            if (!sequence.over && named.contains(slice.session())) {
+            if (!batch.runsAhead() || sequence.ahead.isBack(batch.line)) {
+                sequence.ahead.drop();
+            }
+            // A guess may fail for a reason that the real token will not have.
+            if (!sequence.over && !batch.runsAhead() && named.contains(slice.session())) {
                 switch (failure.code()) {
                     case NOT_FOUND, BUSY -> {
                         if (slice.copied()) {
@@ -774,11 +827,21 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         residents.admit();
         tellReleased(); // before what was put back goes out anew
         int limit = batching.limit();
-        while (underWay.size() < limit && batching.next(limit)) {
+        runAhead.ask(news);
+        while (stepsUnderWay() < limit && batching.next(limit) || batching.nextGuesses()) {
             tellReleased(); // Their room may be what this micro-batch takes.
             dispatch(now, nowNanos);
         }
         tellReleased();
+    }
+
+    /** Guesses that run ahead are paced by time instead, and never hold a real token up. */
+    private int stepsUnderWay() {
+        int steps = 0;
+        for (MicroBatch batch : underWay.values()) {
+            steps += batch.runsAhead() ? 0 : 1;
+        }
+        return steps;
     }
 
     /**
@@ -814,6 +877,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         List<Slice> slices = batching.slices();
         MicroBatch batch = batching.batch(nextNumber++, nowNanos, patienceNanos(slices));
         batch.alone = underWay.isEmpty();
+        runAhead.sent(batch.tokens);
         for (MicroBatch ahead : underWay.values()) {
             ahead.alone = false;
             if (ahead.deadlineNanos != Long.MAX_VALUE) { // A short step cannot overtake a long part.

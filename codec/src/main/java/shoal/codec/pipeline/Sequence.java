@@ -26,6 +26,7 @@ final class Sequence {
     final PartSizing sizing = new PartSizing();
     final StepTime step = new StepTime();
     final SnapshotPlan snapshots = new SnapshotPlan();
+    final Guesses ahead = new Guesses();
 
     /** The live state and the snapshots that the pool counts for it. */
     int states;
@@ -114,8 +115,19 @@ final class Sequence {
         return size;
     }
 
+    /** After the known tokens come the draft model's guesses. */
     int token(int position) {
-        return tokens[position];
+        return position < size ? tokens[position] : ahead.tokens.get(position - size);
+    }
+
+    /** The last token that may be generated is never computed, so it is not guessed. */
+    int mostGuesses() {
+        return request.maxTokens() - generated() - 1;
+    }
+
+    /** Whether its next step need not wait: nothing is on its way but guesses that were rejected. */
+    boolean isFree() {
+        return inFlight == 0 || inFlight == ahead.dropped && dispatched == computed;
     }
 
     void add(int token) {
@@ -125,12 +137,16 @@ final class Sequence {
         tokens[size++] = token;
         guesses = List.of();
         catchesUp = false;
+        if (ahead.areRejectedBy(token)) {
+            dispatched = computed;
+            snapshots.keepBetween(0, computed);
+        }
     }
 
     List<Integer> tokens(int from, int to) {
         var part = new ArrayList<Integer>(to - from);
         for (int i = from; i < to; i++) {
-            part.add(tokens[i]);
+            part.add(token(i));
         }
         return part;
     }
@@ -269,6 +285,7 @@ final class Sequence {
 
     /** The stages know nothing of it any more. */
     void forget() {
+        ahead.drop();
         snapshots.hold(List.of());
         catchesUp = false;
         computed = 0;

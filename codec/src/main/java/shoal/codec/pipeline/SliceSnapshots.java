@@ -2,8 +2,10 @@ package shoal.codec.pipeline;
 
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Slice;
 
 /** Writes into each slice the snapshots that its sequence's {@link SnapshotPlan} wants and the stages have room for. */
@@ -16,6 +18,16 @@ final class SliceSnapshots {
 
     /** The slice as it goes out. Its draft is shortened if there is no room for a snapshot before each drafted token. */
     Slice forWork(Sequence sequence, Slice slice) {
+        return Objects.requireNonNull(listed(sequence, slice, 0));
+    }
+
+    /** The same for a slice that runs ahead. Every guess that is on its way keeps its snapshot; null if there is no room for that. */
+    @Nullable Slice forGuesses(Sequence sequence, Slice slice) {
+        return listed(sequence, slice, slice.firstPosition() + 1 - sequence.size());
+    }
+
+    /** @param pending guesses up to the slice's first token */
+    private @Nullable Slice listed(Sequence sequence, Slice slice, int pending) {
         if (!residents.pool.hasStates()) {
             return slice;
         }
@@ -33,11 +45,16 @@ final class SliceSnapshots {
 
         int wanted = Math.min(lasting.size(), SnapshotPlan.MOST);
         int drafted = Math.min(slice.drafted().size(), SnapshotPlan.MOST_DRAFTED);
-        int room = Math.max(pinned, residents.roomForSnapshots(sequence, wanted + drafted));
-        drafted = Math.clamp(room - wanted, 0, drafted);
+        int room = Math.max(
+                pinned,
+                residents.roomForSnapshots(sequence, Math.min(Slice.MAX_SNAPSHOTS, wanted + pending + drafted)));
+        if (pending > 0 && room < wanted + pending) {
+            return null;
+        }
+        drafted = Math.clamp(room - wanted - pending, 0, drafted);
         List<Integer> lengths = Stream.concat(
-                        lasting.stream().limit(room - drafted),
-                        IntStream.range(end, end + drafted).boxed())
+                        lasting.stream().limit(Math.min(wanted, room - pending - drafted)),
+                        IntStream.range(end - pending, end + drafted).boxed())
                 .distinct()
                 .sorted()
                 .toList();

@@ -27,6 +27,7 @@ public final class StageLedger {
         private int length;
         private int confirmed;
         private int lastNumber;
+        private boolean computedAny;
     }
 
     /** The stage belongs to this epoch from now on; what it holds stays. @return false if it belongs to it, or to a newer one, already */
@@ -63,13 +64,20 @@ public final class StageLedger {
         List<Long> lacking = List.of();
         for (Slice slice : head.slices()) {
             long source = slice.parent() == 0 ? slice.session() : slice.parent();
-            if (length(source) < slice.firstPosition()
+            if (isOvertaken(slice, head)
+                    || length(source) < slice.firstPosition()
                     || slice.firstPosition() > 0 && !resumes.test(source, slice.firstPosition())) {
                 lacking = lacking.isEmpty() ? new ArrayList<>() : lacking;
                 lacking.add(slice.session());
             }
         }
         return lacking;
+    }
+
+    /** A guess that comes late must not replace what was sent after it was rejected. */
+    private boolean isOvertaken(Slice slice, BatchHead head) {
+        Held known = held.get(slice.session());
+        return known != null && known.computedAny && head.number() - known.lastNumber < 0;
     }
 
     /** Positions held: 0..length-1. */
@@ -105,7 +113,8 @@ public final class StageLedger {
         for (Slice slice : head.slices()) {
             Held known = held.computeIfAbsent(slice.session(), _ -> new Held());
             known.length = slice.end();
-            known.confirmed = slice.firstPosition();
+            known.confirmed = slice.firstPosition() - slice.unverified();
+            known.computedAny = true;
             known.lastNumber = head.number();
         }
     }

@@ -11,13 +11,20 @@ import shoal.codec.wire.BatchHead;
  * @param rooms of each stage; the list is emptied if none of them takes snapshots
  * @param mostTokens that fit one frame at the widest cut
  * @param draftBlock whether the last stage can guess tokens ahead
+ * @param runsAhead whether all stages know {@link Slice#HIDDEN} and {@link Slice#unverified}
+ * @param hasStrangers whether one of them must not see token ids
  */
-public record StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) {
+public record StageTraits(
+        List<Room> rooms, int mostTokens, boolean draftBlock, boolean runsAhead, boolean hasStrangers) {
     public static final StageTraits PLAIN = new StageTraits(List.of(), BatchHead.MAX_TOKENS, false);
 
     public StageTraits {
         rooms = rooms.stream().anyMatch(room -> room.snapshotPages() > 0) ? List.copyOf(rooms) : List.of();
         requireRange("tokens of a frame", mostTokens, Sequence.MOST_CATCH_UP, BatchHead.MAX_TOKENS);
+    }
+
+    public StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) {
+        this(rooms, mostTokens, draftBlock, false, false);
     }
 
     /** One stage's memory. @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has none */

@@ -689,6 +689,18 @@ public sealed interface Frame {
         }
     }
 
+    /** A stage sends this back to the coordinator unchanged, once it has all that came before it on the stream. */
+    record Barrier(long pipeline, Epoch epoch, int stage, int number) implements Frame {
+        public Barrier {
+            requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.BARRIER;
+        }
+    }
+
     /**
      * The coordinator names to a stage the node that stands by for it, which gets copies of its keys and values while there is nothing
      * better to do.

@@ -307,6 +307,9 @@ public final class FrameDecoder {
                         c.readLong("offset"),
                         c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
                         c.readSlice("bytes", c.remaining()));
+            case BARRIER ->
+                new Frame.Barrier(
+                        c.readLong("pipeline"), readEpoch(c), c.readUnsignedShort("stage"), c.readInt("number"));
             case COPY_TO ->
                 new Frame.CopyTo(
                         c.readLong("pipeline"),
@@ -574,8 +577,8 @@ public final class FrameDecoder {
             int firstPosition = c.readInt("first position");
             int tokens = c.readUnsignedShort("tokens of a slice");
             int flags = c.readUnsignedByte("flags of a slice");
-            if (flags > 63) {
-                throw new MalformedException("flags of a slice are " + flags + ", allowed 0..63");
+            if (flags > 127) {
+                throw new MalformedException("flags of a slice are " + flags + ", allowed 0..127");
             }
             long parent = (flags & 2) == 0 ? 0 : c.readLong("parent");
             if (parent == 0 && (flags & 2) != 0) {
@@ -584,6 +587,8 @@ public final class FrameDecoder {
             List<Integer> drafted = (flags & 4) == 0 ? List.of() : readDrafted(c, tokens - 1);
             List<Integer> snapshots = (flags & 16) == 0 ? List.of() : readInts(c, "snapshots", Slice.MAX_SNAPSHOTS);
             int guesses = (flags & 32) == 0 ? 0 : (int) c.readVarint("guesses", 1, Slice.MAX_DRAFTED);
+            int unverified =
+                    (flags & 64) == 0 ? 0 : (int) c.readVarint("unverified positions", 1, Slice.MAX_UNVERIFIED);
             slices.add(new Slice(
                     session,
                     firstPosition,
@@ -593,7 +598,8 @@ public final class FrameDecoder {
                     parent,
                     (flags & 8) != 0,
                     snapshots,
-                    guesses));
+                    guesses,
+                    unverified));
         }
         return slices;
     }

@@ -192,6 +192,11 @@ public final class FrameEncoder {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
                 w.putVarint(f.code().number()).putText(f.message());
             }
+            case Frame.Barrier f ->
+                w.putLong(f.pipeline())
+                        .putInt(f.epoch().number())
+                        .putShort(f.stage())
+                        .putInt(f.number());
             case Frame.CopyTo f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 Contact to = f.to();
@@ -330,7 +335,8 @@ public final class FrameEncoder {
                 | (slice.drafted().isEmpty() ? 0 : 4)
                 | (slice.copied() ? 8 : 0)
                 | (slice.snapshots().isEmpty() ? 0 : 16)
-                | (slice.guesses() == 0 ? 0 : 32));
+                | (slice.guesses() == 0 ? 0 : 32)
+                | (slice.unverified() == 0 ? 0 : 64));
         if (slice.parent() != 0) {
             w.putLong(slice.parent());
         }
@@ -341,6 +347,9 @@ public final class FrameEncoder {
         }
         if (slice.guesses() > 0) {
             w.putVarint(slice.guesses());
+        }
+        if (slice.unverified() > 0) {
+            w.putVarint(slice.unverified());
         }
     }
 

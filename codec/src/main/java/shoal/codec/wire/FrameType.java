@@ -35,7 +35,7 @@ public enum FrameType {
             0x31,
             StreamKind.STAGE,
             Frame.Activation.HEADER_BYTES
-                    + (25 + 4 * Slice.MAX_DRAFTED + 4 * Slice.MAX_SNAPSHOTS) * Slice.MAX_SLICES
+                    + (26 + 4 * Slice.MAX_DRAFTED + 4 * Slice.MAX_SNAPSHOTS) * Slice.MAX_SLICES
                     + 2 * Frame.GenerationStarted.MAX_STAGES
                     + Frame.Activation.MAX_VALUES_BYTES),
     TOKENS_SAMPLED(0x32, StreamKind.STAGE, 512 * 1024),
@@ -51,6 +51,7 @@ public enum FrameType {
     EMBED(0x3d, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 512),
     EMBEDDED(0x3e, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 16),
     EMBED_FAILED(0x3f, StreamKind.STAGE, 2 * 1024),
+    BARRIER(0xd0, StreamKind.STAGE, 32),
     GENERATE(
             0x40,
             StreamKind.GENERATE,

@@ -17,6 +17,8 @@ import java.util.List;
  * @param snapshots the lengths, ascending, at which a stage holds snapshots afterwards: it takes those from firstPosition on, keeps
  *     earlier ones, and drops all others
  * @param guesses how many tokens the last stage's draft block is to guess after the chosen one
+ * @param unverified how many positions before firstPosition may still be replaced. Above 0 the slice runs ahead: its first token is
+ *     a guess too, and earlier slices are still on their way
  */
 public record Slice(
         long session,
@@ -27,13 +29,18 @@ public record Slice(
         long parent,
         boolean copied,
         List<Integer> snapshots,
-        int guesses) {
+        int guesses,
+        int unverified) {
     /** In one micro-batch. */
     public static final int MAX_SLICES = 256;
 
     public static final int MAX_DRAFTED = 16;
 
     public static final int MAX_SNAPSHOTS = 16;
+    public static final int MAX_UNVERIFIED = 32;
+
+    /** Stands for a drafted token that only the first stage is told. The last stage samples on as if it were right. */
+    public static final int HIDDEN = -1;
 
     public Slice {
         requireRange("first position", firstPosition, 0, Frame.Activation.MAX_POSITION);
@@ -48,6 +55,7 @@ public record Slice(
                     "a slice at position " + firstPosition + (parent == 0 ? "" : " with a parent")
                             + " takes up a copy; allowed is that behind position 0 without a parent");
         }
+        requireRange("unverified positions", unverified, 0, Math.min(firstPosition, MAX_UNVERIFIED));
         requireRange("guesses", guesses, 0, sample ? MAX_DRAFTED : 0);
         requireRange("snapshots", snapshots.size(), 0, MAX_SNAPSHOTS);
         for (int i = 0; i < snapshots.size(); i++) {
@@ -59,6 +67,20 @@ public record Slice(
         }
         snapshots = List.copyOf(snapshots);
         drafted = List.copyOf(drafted);
+    }
+
+    /** One that does not run ahead. */
+    public Slice(
+            long session,
+            int firstPosition,
+            int tokenCount,
+            boolean sample,
+            List<Integer> drafted,
+            long parent,
+            boolean copied,
+            List<Integer> snapshots,
+            int guesses) {
+        this(session, firstPosition, tokenCount, sample, drafted, parent, copied, snapshots, guesses, 0);
     }
 
     /** Of a model without snapshots and without a draft block. */
@@ -94,7 +116,8 @@ public record Slice(
     }
 
     public Slice withSnapshots(List<Integer> lengths) {
-        return new Slice(session, firstPosition, tokenCount, sample, drafted, parent, copied, lengths, guesses);
+        return new Slice(
+                session, firstPosition, tokenCount, sample, drafted, parent, copied, lengths, guesses, unverified);
     }
 
     /** This decode step with drafted tokens after its own, and with a request for the next guesses. */
@@ -108,6 +131,17 @@ public record Slice(
                 parent,
                 copied,
                 snapshots,
-                nextGuesses);
+                nextGuesses,
+                unverified);
+    }
+
+    /** The same slice without the ids of its drafted tokens. */
+    public Slice hidden() {
+        return drafted.isEmpty() ? this : withDraft(java.util.Collections.nCopies(drafted.size(), HIDDEN), guesses);
+    }
+
+    /** Whether the last stage samples on after choosing this token at the place of a drafted one. */
+    public boolean goesOnAfter(int index, int chosen) {
+        return index < drafted.size() && (drafted.get(index) == HIDDEN || drafted.get(index) == chosen);
     }
 }

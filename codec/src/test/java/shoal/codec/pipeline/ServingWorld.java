@@ -43,6 +43,21 @@ final class ServingWorld {
 
     int frameTokens = BatchHead.MAX_TOKENS;
 
+    /** Whether the stages know hidden and unverified tokens. */
+    boolean runsAhead;
+
+    /** Whether a stage must not see token ids. */
+    boolean hasStrangers;
+
+    /** The most slices of guesses that were on their way at once. */
+    int mostAhead;
+
+    /** Drafted tokens whose ids all stages were told. */
+    int shownDrafts;
+
+    private int draftMicros;
+    private long draftBusyUntil;
+
     /** Those of the next request. */
     List<PictureSpan> pictures = List.of();
 
@@ -148,6 +163,27 @@ final class ServingWorld {
             }
         }
         return new int[0];
+    }
+
+    /** Adds a draft model that takes so long for each guess. */
+    void draftModel(int micros) {
+        draftMicros = micros;
+        scheduler.withDraftModel();
+    }
+
+    private void guessLater(Scheduler.Effect.Guess wish) {
+        Answer answer = answers.get(wish.session());
+        List<Integer> said =
+                expected.computeIfAbsent(wish.session(), _ -> StageModel.undisturbed(answer.request, stages));
+        int from = Math.min(said.size(), wish.tokens().size() - answer.request.promptSize());
+        List<Integer> guesses = said.subList(from, Math.min(said.size(), from + wish.most())).stream()
+                .map(token -> random.nextDouble() < rightGuesses ? token : 1)
+                .toList();
+        draftBusyUntil = Math.max(draftBusyUntil, simulation.nowNanos()) + 1000L * draftMicros * wish.most();
+        simulation.at(
+                draftBusyUntil,
+                () -> driver.feed(new Scheduler.Input.Guessed(
+                        wish.session(), wish.line(), wish.tokens().size(), guesses)));
     }
 
     /** The second of four stages has attention layers only. */
@@ -323,7 +359,9 @@ final class ServingWorld {
                                 .map(machine -> new StageTraits.Room(pages, machine.recurrent ? snapshotPages : 0))
                                 .toList(),
                 frameTokens,
-                guessMicros > 0);
+                guessMicros > 0,
+                runsAhead,
+                hasStrangers);
         driver.feed(new Scheduler.Input.Ready(epoch, stages, pages, fresh, held, tried, traits));
     }
 
@@ -344,6 +382,7 @@ final class ServingWorld {
                     toStage(-1, slot, release);
                 }
             }
+            case Scheduler.Effect.Guess wish -> guessLater(wish);
             case Scheduler.Effect.PromptRead read -> {
                 Answer answer = answers.get(read.session());
                 assertEquals(List.of(), answer.tokens, "tokens before the prompt was read");
@@ -376,11 +415,20 @@ final class ServingWorld {
         heads.put(head.number(), head);
         assertTrue(head.tokenCount() <= frameTokens, "a frame is too large");
         mostUnderWay = Math.max(mostUnderWay, underWay.size());
+        mostAhead = Math.max(mostAhead, (int) underWay.stream()
+                .filter(number -> heads.get(number).slices().getFirst().unverified() > 0)
+                .count());
         Set<Long> named = new HashSet<>();
         for (Slice slice : head.slices()) {
             assertTrue(named.add(slice.session()), "a sequence is twice in a micro-batch");
             assertTrue(snapshotPages > 0 || slice.snapshots().isEmpty(), "older nodes know no snapshots");
             assertTrue(guessMicros > 0 || slice.guesses() == 0, "older nodes know no guesses");
+            assertTrue(
+                    runsAhead || slice.unverified() == 0 && !slice.drafted().contains(Slice.HIDDEN),
+                    "older nodes do not run ahead");
+            shownDrafts += (int) slice.drafted().stream()
+                    .filter(token -> token != Slice.HIDDEN)
+                    .count();
             Answer answer = answers.get(slice.session());
             assertTrue(answer == null || !answer.isOver(), "work for a generation that is over");
             for (PictureSpan span : answer == null ? List.<PictureSpan>of() : answer.request.pictures()) {

@@ -224,7 +224,8 @@ final class StageModel {
 
     private void snapshot(Slice slice) {
         assertTrue(
-                slice.snapshots().size() <= SnapshotPlan.MOST + slice.drafted().size(), slice::toString);
+                slice.snapshots().size() <= SnapshotPlan.MOST + slice.drafted().size() + slice.unverified(),
+                slice::toString);
         Set<Integer> before = snapshots.getOrDefault(slice.parent() == 0 ? slice.session() : slice.parent(), Set.of());
         var after = new HashSet<>(slice.snapshots());
         after.removeIf(length -> length < slice.firstPosition() && !before.contains(length));
@@ -302,7 +303,7 @@ final class StageModel {
                 }
                 tokens.add(
                         new Frame.SampledToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
-                if (i < slice.drafted().size() && token != slice.drafted().get(i)) {
+                if (!slice.goesOnAfter(i, token)) {
                     break;
                 }
             }

@@ -128,6 +128,16 @@ class FrameTest {
                 new Frame.KeyValues(5, HASH, new LayerRange(3, 7), -5, 32, 16, "lanes-16", buffer(1000)),
                 new Frame.CopyTo(5, new Epoch(3), 1, CONTACT),
                 new Frame.CopyTo(5, new Epoch(3), 1, null),
+                new Frame.Barrier(5, new Epoch(3), 2, -7),
+                new Frame.TokenBatch(
+                        new BatchHead(
+                                5,
+                                new Epoch(3),
+                                9,
+                                0,
+                                2,
+                                List.of(new Slice(8, 40, 2, true, List.of(Slice.HIDDEN), 0, false, List.of(), 0, 5))),
+                        List.of(3, 4)),
                 new Frame.SnapshotPart(
                         5, HASH, new LayerRange(3, 7), -5, 256, 3L << 30, 5L << 29, "lanes-16", buffer(1000)),
                 new Frame.TokenBatch(

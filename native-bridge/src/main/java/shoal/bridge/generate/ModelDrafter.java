@@ -21,7 +21,8 @@ public final class ModelDrafter implements Drafter {
 
     private final LocalGenerator model;
     private final LocalGenerator.Context context;
-    private final Sampler sampler;
+    private final Tokenizer large;
+    private Sampler sampler;
 
     /** How many ids both vocabularies have. */
     private final int common;
@@ -40,7 +41,17 @@ public final class ModelDrafter implements Drafter {
         this.lacks = common < large.size();
         this.model = model;
         this.context = model.openContext();
-        this.sampler = Sampler.of(sampling.withGrammar("").withMirostat(null).withLogprobs(0), large);
+        this.large = large;
+        this.sampler = samplerLike(sampling, large);
+    }
+
+    private static Sampler samplerLike(Sampling sampling, Tokenizer large) {
+        return Sampler.of(sampling.withGrammar("").withMirostat(null).withLogprobs(0), large);
+    }
+
+    /** Guesses for another generation from now on. What was computed of a common beginning stays. */
+    public void sampleLike(Sampling sampling) {
+        sampler = samplerLike(sampling, large);
     }
 
     private static void requireSame(Tokenizer draft, Tokenizer large) {
@@ -63,6 +74,19 @@ public final class ModelDrafter implements Drafter {
 
     @Override
     public int[] draft(TokenHistory history, int most) {
+        return draft(history, history.size(), most, LEAST_PROBABILITY);
+    }
+
+    /**
+     * Guesses on after earlier guesses, unlikely tokens too: where a round trip takes long, checking them costs next to nothing.
+     *
+     * @param sure how many tokens of the history are no guesses
+     */
+    public int[] guessOn(TokenHistory history, int sure, int most) {
+        return draft(history, sure, most, 0);
+    }
+
+    private int[] draft(TokenHistory history, int sure, int most, double leastProbability) {
         if (lacks && Arrays.stream(history.toArray()).anyMatch(id -> id >= common)) {
             return new int[0];
         }
@@ -72,10 +96,10 @@ public final class ModelDrafter implements Drafter {
         int count = 0;
         try {
             while (count < draft.length) {
-                float[] logits = context.logitsBehind(history.toArray(), size);
+                float[] logits = context.logitsBehind(history.toArray(), sure);
                 SampledToken guess = sampler.sample(logits, history, SamplingState.START);
                 if (guess.id() >= common
-                        || Math.exp(guess.logprob()) < LEAST_PROBABILITY
+                        || Math.exp(guess.logprob()) < leastProbability
                         || model.tokenizer().endOfGeneration().contains(guess.id())) {
                     break;
                 }

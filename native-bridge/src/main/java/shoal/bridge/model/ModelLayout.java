@@ -55,6 +55,22 @@ public record ModelLayout(
         return carriedInto(layer).stream().anyMatch(Carried::exact);
     }
 
+    /**
+     * Whether a stage of these layers learns the tokens without inverting anything. The first one gets their ids and the last one
+     * chooses them. Others may get ids in their rows, or vectors that the first stage has looked up by id or made from a picture.
+     */
+    public boolean seesTokens(LayerRange layers) {
+        return layers.first() == 0
+                || layers.last() >= config.layers() - 1
+                || carriedInto(layers.first()).stream().anyMatch(ModelLayout::comesFromInput);
+    }
+
+    /** Exact columns other than the ids hold positions. */
+    private static boolean comesFromInput(Carried columns) {
+        return columns.name().equals(Builder.TOKEN_IDS)
+                || columns.first() == 0 && !columns.exact() && !columns.name().equals(Builder.RESIDUAL);
+    }
+
     /** In the order of the parts of {@link #cache}. */
     public List<Kept> keptBy(LayerRange range) {
         return kept.stream()

@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +42,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -70,6 +72,7 @@ public final class RoleProcess {
     private @Nullable Cluster cluster;
     private volatile @Nullable Running running;
     private Consumer<CommandBus> beforeVerticles = _ -> {};
+    private UnaryOperator<Peers> aroundComputing = UnaryOperator.identity();
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
     private volatile @Nullable String api;
@@ -152,6 +155,11 @@ public final class RoleProcess {
         beforeVerticles = listener;
     }
 
+    /** Lets a test see what the stage and the projector are sent. Call it before {@link #run}. */
+    void aroundComputing(UnaryOperator<Peers> decorator) {
+        aroundComputing = decorator;
+    }
+
     CompletableFuture<Boolean> ready() {
         return ready;
     }
@@ -229,7 +237,7 @@ public final class RoleProcess {
         });
         beforeVerticles.accept(bus);
         var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book);
-        verticles.all().forEach(now::deploy);
+        verticles.all(aroundComputing.apply(quic)).forEach(now::deploy);
         ApiVerticle server = verticles.api();
         if (server != null) {
             now.deploy(server);

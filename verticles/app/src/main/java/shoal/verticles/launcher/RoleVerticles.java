@@ -26,6 +26,7 @@ import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
@@ -52,8 +53,8 @@ record RoleVerticles(
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
-    /** In the order in which they start. */
-    List<Deployable> all() {
+    /** In the order in which they start. @param computing the network as the stage and the projector see it */
+    List<Deployable> all(Peers computing) {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
         all.add(new DhtVerticle(
@@ -78,9 +79,9 @@ record RoleVerticles(
             all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
         }
         if (stages != null) {
-            all.add(quic.beside(new InferenceStageVerticle(quic, bus, profile, stages)));
+            all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files));
-            all.add(new ProjectorVerticle(quic, bus, profile, files));
+            all.add(new ProjectorVerticle(computing, bus, profile, files));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(), software));
         if (role == Role.COORDINATOR || stages != null) {

@@ -153,13 +153,24 @@ public record Profile(
             String activations,
             int sequences,
             int queue,
-            int placedFor,
+            @Nullable Integer placedFor,
             boolean spares,
             boolean standby,
             int warmUpSeconds,
             @Nullable String mmproj,
             int pictureTokens,
-            List<String> privateNodes) {
+            List<String> privateNodes,
+            @Nullable String draft) {
+
+        /** Null to follow the demand. A profile that waits for several nodes wants the layers spread over them. */
+        public @Nullable Integer placedForOrNull() {
+            return placedFor == null && nodes > 1 ? Integer.valueOf(0) : placedFor;
+        }
+
+        /** Whether a node or another coordinator may see text and token ids. */
+        public boolean trusts(NodeId peer) {
+            return privateNodes.isEmpty() || privateNodeIds().contains(peer);
+        }
 
         /** Empty if every node may see tokens. @throws ProfileException for what is no node id */
         public Set<NodeId> privateNodeIds() {

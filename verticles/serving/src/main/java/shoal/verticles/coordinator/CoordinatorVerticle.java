@@ -8,8 +8,6 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ErrorCode;
@@ -34,7 +32,8 @@ public final class CoordinatorVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final Journal journal = new Journal();
-    private Upkeep upkeep;
+
+    private UpkeepDriver upkeep;
     private SwarmStatus status;
     private Requests requests;
     private JournalDesk desk;
@@ -55,7 +54,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         var commands = new Commands(bus, endpoint.nodeId());
-        upkeep = new Upkeep(vertx, endpoint, bus, profile, commands);
+        upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, commands);
         status = new SwarmStatus(
                 bus, commands, profile, endpoint.nodeId(), upkeep.members(), upkeep.watch(), upkeep::pipeline);
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
@@ -99,7 +98,7 @@ public final class CoordinatorVerticle extends VerticleBase {
 
     @Override
     public Future<?> stop() {
-        upkeep.watch().stop();
+        upkeep.stop();
         if (follower != null) {
             follower.stop();
         }
@@ -144,22 +143,8 @@ public final class CoordinatorVerticle extends VerticleBase {
     private void work(int term) {
         Frame.JournalPlaced before = journal.placed();
         inherits = before != null; // else requests are taken as soon as the swarm is said to be ready
-        Model model = upkeep.model();
-        if (before != null && model != null) {
-            upkeep.inherit(cutAs(model, before), nodes(before));
-        }
         upkeep.generations().work(term);
-        upkeep.work();
-    }
-
-    private static Model cutAs(Model model, Frame.JournalPlaced placed) {
-        List<LayerRange> ranges =
-                placed.stages().stream().map(Frame.StageEntry::layers).toList();
-        return model.isUnsplit() && !ranges.equals(model.shardRanges()) ? model.cutAt(ranges) : model;
-    }
-
-    private static List<NodeId> nodes(Frame.JournalPlaced placed) {
-        return placed.stages().stream().map(Frame.StageEntry::node).toList();
+        upkeep.work(before);
     }
 
     private void rest(String why) {
@@ -216,6 +201,8 @@ public final class CoordinatorVerticle extends VerticleBase {
                         stream.refuse(ErrorCode.NOT_FOUND, "this coordinator's model is another one.");
                     } else if (here == null || !here.isWorking()) {
                         stream.refuse(ErrorCode.NOT_READY, "this coordinator stands by itself.");
+                    } else if (!profile.coordinator().trusts(stream.peer().id())) {
+                        desk.keepOut(stream, here.term());
                     } else {
                         desk.follow(stream, here.term());
                     }

@@ -2,6 +2,7 @@ package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,6 +60,7 @@ final class Generations implements Served.Wires {
     private final Map<NodeId, Future<FrameStream>> ways = new HashMap<>();
     private final Consumer<NodeId> slow;
     private Course course = new Course() {};
+    private @Nullable DraftModel draft;
     private int term = 1;
     private int stagesContext = Integer.MAX_VALUE;
 
@@ -128,6 +130,21 @@ final class Generations implements Served.Wires {
         this.slow = slow;
         endpoint.onStream(StreamKind.STAGE, this::hear);
         endpoint.onPeerLost(this::lost);
+    }
+
+    /** Opens the draft model, if the profile names one. Fails with the reason if it does not fit this model. */
+    Future<?> prepare(Model model) {
+        String named = profile.coordinator().draft();
+        return named == null || model.embedder() != null
+                ? Future.succeededFuture()
+                : vertx.executeBlocking(() -> DraftModel.open(Path.of(named), profile.compute(), model.tokenizer()))
+                        .onSuccess(opened -> draft = opened);
+    }
+
+    void stop() {
+        if (draft != null) {
+            draft.close();
+        }
     }
 
     void listen(Course listener) {
@@ -355,8 +372,7 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable
-    Embeddings embeddings(Model model) {
+    @Nullable Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }
@@ -381,6 +397,16 @@ final class Generations implements Served.Wires {
     @Override
     public Future<Result.TaskAccepted> ask(Pipeline.Hop hop, Command.ExecuteTask task) {
         return commands.ask(hop.node().id(), task, Result.TaskAccepted.class, ASK_TIMEOUT);
+    }
+
+    @Override
+    public boolean trusts(NodeId node) {
+        return profile.coordinator().trusts(node);
+    }
+
+    @Override
+    public @Nullable DraftModel draft() {
+        return draft;
     }
 
     @Override
@@ -444,6 +470,7 @@ final class Generations implements Served.Wires {
             switch (frame) {
                 case Frame.TokensSampled result -> deliver(stream, result.pipeline(), served -> served.hear(result));
                 case Frame.StageFailed failure -> deliver(stream, failure.pipeline(), served -> served.hear(failure));
+                case Frame.Barrier barrier -> deliver(stream, barrier.pipeline(), served -> served.hear(barrier));
                 case Frame.Embedded result ->
                     deliver(
                             stream,

@@ -4,8 +4,10 @@ import io.vertx.core.Vertx;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +34,7 @@ final class JournalDesk {
     private final Journal journal;
     private final Consumer<String> giveUp;
     private final Map<NodeId, FrameStream> followers = new HashMap<>();
+    private final Set<FrameStream> keptOut = new HashSet<>();
     private final Deque<Waiting> waiting = new ArrayDeque<>();
 
     private record Waiting(long frames, Runnable tell) {}
@@ -57,6 +60,16 @@ final class JournalDesk {
         stream.send(new Frame.JournalOpened(term));
         backlog.forEach(stream::send);
         LOG.info("coordinator {} stands by", follower.toShortHex());
+    }
+
+    /** A coordinator that must not see prompts learns only that this one works. If it were refused, it would take the model over. */
+    void keepOut(FrameStream stream, int term) {
+        keptOut.add(stream);
+        stream.onClose(() -> keptOut.remove(stream));
+        stream.send(new Frame.JournalOpened(term));
+        LOG.info(
+                "coordinator {} is not in coordinator.privateNodes, and is not told of answers",
+                stream.peer().id().toShortHex());
     }
 
     /** A follower has so many frames more. */
@@ -139,6 +152,8 @@ final class JournalDesk {
             followers.remove(follower);
             stream.refuse(ErrorCode.NOT_READY, "this coordinator works no more");
         });
+        List.copyOf(keptOut).forEach(stream -> stream.refuse(ErrorCode.NOT_READY, "this coordinator works no more"));
+        keptOut.clear();
         journal.clear();
         tell();
     }

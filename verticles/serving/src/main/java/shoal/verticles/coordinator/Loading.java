@@ -1,39 +1,44 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Standing;
+import shoal.codec.pipeline.UpkeepEffect;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.peer.Peers;
 
-/** Has nodes load shards, and makes spares ready to take over. */
+/** Has nodes load and drop layers, and makes spares ready to take over. */
 final class Loading {
     private static final Logger LOG = LoggerFactory.getLogger(Loading.class);
     private static final Duration LOAD_TIMEOUT = Duration.ofHours(24);
+    private static final Duration UNLOAD_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration STAND_BY_TIMEOUT = Duration.ofSeconds(60);
 
     private final Peers endpoint;
     private final CommandBus bus;
     private final Commands commands;
     private final Members members;
-    private final Map<Standing.Spare, Promise<Void>> firstLayers = new HashMap<>();
+    private final Map<Standing.Spare, Runnable> firstLayers = new HashMap<>();
 
     Loading(Peers endpoint, CommandBus bus, Commands commands, Members members) {
         this.endpoint = endpoint;
@@ -51,9 +56,9 @@ final class Loading {
                         && progress.layersReady() != null
                         && progress.layersReady() > 0) {
                     var begun = new Standing.Spare(NodeId.parse(said.from()), progress.shardId());
-                    Promise<Void> awaited = firstLayers.remove(begun);
+                    Runnable awaited = firstLayers.remove(begun);
                     if (awaited != null) {
-                        awaited.complete();
+                        awaited.run();
                     }
                 }
             } catch (EnvelopeCodec.BadRequestException | MalformedException bad) {
@@ -63,54 +68,65 @@ final class Loading {
     }
 
     /**
-     * Completes when a node that loads a shard has its first layers, and can be given work for them; or never.
+     * Completes when the layers are ready on the node, however long that takes.
      *
-     * @param loaded the load, after which nobody waits for this
+     * @param usable runs when the node has the first of them and can be given work, or never
      */
-    Future<Void> firstLayers(int shardIndex, NodeId node, Future<?> loaded) {
-        var coming = new Standing.Spare(node, shardIndex);
-        Promise<Void> here = firstLayers.computeIfAbsent(coming, _ -> Promise.promise());
-        loaded.onComplete(_ -> firstLayers.remove(coming, here));
-        return here.future();
-    }
-
-    /** Completes when the shard's layers are ready on the node, however long that takes. */
-    Future<Result.ShardReady> load(Model model, int shardIndex, NodeId node) {
-        ModelManifest.Shard shard = model.manifest().shards().get(shardIndex);
-        var load = new Command.LoadShard(
-                shard.index(), model.manifest().modelName(), shard.layers(), shard.piecesRoot(), model.fileSize(shard));
+    Future<?> load(Model model, UpkeepEffect.Load wish, Runnable usable) {
+        ModelManifest.Shard file = model.manifest().shardOfLayer(wish.layers().first());
+        int shard = model.isUnsplit() ? wish.shard() : file.index();
+        NodeId node = wish.node();
+        var load = new Command.LoadShard(shard, model.name(), wish.layers(), file.piecesRoot(), model.fileSize(file));
         bus.tell(
                 Addresses.MILESTONE,
                 new Local.Reached(
-                        Milestone.LOAD_SENT,
-                        "sent LOAD_SHARD { shard_id: " + shard.index() + " } to " + node.toShortHex()));
-        return commands.ask(node, load, Result.ShardReady.class, LOAD_TIMEOUT)
-                .onSuccess(_ -> LOG.info(
-                        "shard {} (layers {}) is loaded on {}", shard.index(), shard.layers(), node.toShortHex()));
+                        Milestone.LOAD_SENT, "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
+        var coming = new Standing.Spare(node, shard);
+        firstLayers.put(coming, usable);
+        Future<?> loaded = commands.ask(node, load, Result.ShardReady.class, LOAD_TIMEOUT)
+                .onComplete(_ -> firstLayers.remove(coming, usable))
+                .onSuccess(
+                        _ -> LOG.info("shard {} (layers {}) is loaded on {}", shard, wish.layers(), node.toShortHex()));
+        List<NodeId> neighbours = wish.neighbours();
+        return neighbours == null
+                ? loaded
+                : loaded.compose(
+                                _ -> standBy(model, new UpkeepEffect.Introduce(node, shard, wish.layers(), neighbours)))
+                        .onSuccess(_ -> LOG.info("{} stands by for layers {}", node.toShortHex(), wish.layers()));
     }
 
-    /** Loads a shard and makes the node ready to compute it at once, next to those who compute the others. */
-    Future<?> makeSpare(Model model, int shardIndex, NodeId node, Standing standing) {
-        return load(model, shardIndex, node)
-                .compose(_ -> standBy(model, shardIndex, node, standing)
-                        .onSuccess(_ -> LOG.info(
-                                "{} stands by for layers {}",
-                                node.toShortHex(),
-                                model.manifest().shards().get(shardIndex).layers())));
-    }
-
-    /** Has a node that has a shard ready open connections to those who are, or may come to be, next to it. */
-    Future<Result.StandsBy> standBy(Model model, int shardIndex, NodeId node, Standing standing) {
+    /** Has a node that has layers ready open connections to those that are, or may come to be, next to it. */
+    Future<Result.StandsBy> standBy(Model model, UpkeepEffect.Introduce spare) {
         var neighbours = new ArrayList<Contact>();
         neighbours.add(endpoint.contact());
-        for (NodeId next : standing.besides(shardIndex)) {
-            Result.Capabilities known = members.get(next);
-            if (known != null && !next.equals(node) && neighbours.size() < Command.StandBy.MAX_NEIGHBOURS) {
-                neighbours.add(known.contact());
+        for (Contact next : members.contacts(spare.neighbours())) {
+            if (next != null && !next.id().equals(spare.node()) && neighbours.size() < Command.StandBy.MAX_NEIGHBOURS) {
+                neighbours.add(next);
             }
         }
-        ModelManifest.Shard shard = model.manifest().shards().get(shardIndex);
-        var ready = new Command.StandBy(shard.index(), shard.layers(), shard.piecesRoot(), neighbours);
-        return commands.ask(node, ready, Result.StandsBy.class, STAND_BY_TIMEOUT);
+        var ready = new Command.StandBy(spare.shard(), spare.layers(), root(model, spare.layers()), neighbours);
+        return commands.ask(spare.node(), ready, Result.StandsBy.class, STAND_BY_TIMEOUT);
+    }
+
+    Future<?> unload(Model model, NodeId node, LayerRange layers) {
+        Hash256 root = root(model, layers);
+        // The command must name the shard id under which the layers were loaded.
+        return commands.ask(node, new Command.GetCapabilities(), Result.Capabilities.class, UNLOAD_TIMEOUT)
+                .map(told -> told.loaded().stream()
+                        .filter(has ->
+                                has.piecesRoot().equals(root) && has.layers().equals(layers))
+                        .findFirst()
+                        .orElseThrow(CommandException::notLoaded))
+                .compose(has -> commands.ask(
+                        node,
+                        new Command.UnloadShard(has.shardId(), layers, root),
+                        Result.ShardDropped.class,
+                        UNLOAD_TIMEOUT))
+                .onSuccess(_ -> LOG.info("layers {} of an older cut are dropped by {}", layers, node.toShortHex()))
+                .onFailure(failure -> LOG.debug("{}", failure.getMessage()));
+    }
+
+    private static Hash256 root(Model model, LayerRange layers) {
+        return model.manifest().shardOfLayer(layers.first()).piecesRoot();
     }
 }

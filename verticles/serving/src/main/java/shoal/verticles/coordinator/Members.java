@@ -12,12 +12,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
@@ -37,7 +35,7 @@ import shoal.verticles.config.Profile;
 final class Members {
     private static final Logger LOG = LoggerFactory.getLogger(Members.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
-    private static final long POLL_MILLIS = 300;
+
     private static final long LATER_LOOK_MILLIS = 10_000;
 
     private final Vertx vertx;
@@ -45,19 +43,27 @@ final class Members {
     private final Commands commands;
     private final Profile profile;
     private final Watch watch;
-    private final Consumer<NodeId> joined;
+    private final Listener listener;
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
     private final Set<NodeId> asking = new HashSet<>();
     private NodeNeeds needs = NodeNeeds.NONE;
+    private boolean discovering;
 
-    /** @param joined told of each node that is new, or there again */
-    Members(Vertx vertx, CommandBus bus, Commands commands, Profile profile, Watch watch, Consumer<NodeId> joined) {
+    interface Listener {
+        /** A node is new, or there again. */
+        void joined(NodeId node);
+
+        /** A node has reported again, or is forgotten because it did not. */
+        void described(NodeId node);
+    }
+
+    Members(Vertx vertx, CommandBus bus, Commands commands, Profile profile, Watch watch, Listener listener) {
         this.vertx = vertx;
         this.bus = bus;
         this.commands = commands;
         this.profile = profile;
         this.watch = watch;
-        this.joined = joined;
+        this.listener = listener;
     }
 
     void start() {
@@ -75,19 +81,12 @@ final class Members {
         vertx.setPeriodic(LATER_LOOK_MILLIS, _ -> look());
     }
 
-    /** Completes when so many nodes take work. @param waiting told what is waited for, when that changes */
-    Future<Void> await(int needed, Consumer<String> waiting) {
-        if (working().size() >= needed) {
-            return Future.succeededFuture();
+    /** Looks for new nodes, unless the last such call is still at it. */
+    void discover() {
+        if (!discovering) {
+            discovering = true;
+            look().onComplete(_ -> discovering = false);
         }
-        return look().compose(_ -> {
-            int here = working().size();
-            if (here >= needed) {
-                return Future.succeededFuture();
-            }
-            waiting.accept((needed == 1 ? "a node" : needed + " nodes") + " to join, and has " + here + outdated());
-            return vertx.timer(POLL_MILLIS, TimeUnit.MILLISECONDS).compose(_ -> await(needed, waiting));
-        });
     }
 
     /** Asks the DHT who is in the cluster, and those who are new what they can do. */
@@ -128,8 +127,12 @@ final class Members {
                         bus.tell(
                                 Addresses.MILESTONE,
                                 new Local.Reached(Milestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
-                        LOG.info("{}: {}{}", how, answer.result().contact(), isAble(answer.result()) ? "" : outdated());
-                        joined.accept(id);
+                        LOG.info(
+                                "{}: {}{}",
+                                how,
+                                answer.result().contact(),
+                                isAble(answer.result()) ? "" : "; " + unfit(answer.result()));
+                        listener.joined(id);
                     }
                     done.complete();
                 });
@@ -145,7 +148,8 @@ final class Members {
                     .onFailure(failure -> {
                         LOG.warn("{}; it is left out", failure.getMessage());
                         known.remove(id);
-                    }));
+                    })
+                    .andThen(_ -> listener.described(id)));
         }
         return Future.join(answers).transform(_ -> Future.succeededFuture());
     }
@@ -182,21 +186,21 @@ final class Members {
         return needs.lackedBy(node).isEmpty();
     }
 
-    /** Names the nodes that are left out for their version, as the end of a sentence; empty if there are none. */
-    private String outdated() {
-        return known.values().stream()
-                .filter(node -> !isAble(node))
-                .map(node -> "; Shoal on node " + node.node().toShortHex() + " is too old for " + needs.lackedBy(node)
-                        + ", update it there")
-                .collect(Collectors.joining());
+    /** Why a node is left out for its version; empty if it is not. */
+    String unfit(Result.Capabilities node) {
+        return isAble(node)
+                ? ""
+                : "Shoal on node " + node.node().toShortHex() + " is too old for " + needs.lackedBy(node)
+                        + ", update it there";
     }
 
-    /** Those who want to leave or to rest. */
-    Set<NodeId> retiring() {
-        var retiring = new HashSet<NodeId>();
-        known.keySet().stream()
-                .filter(id -> watch.availability(id) != Availability.WORKING)
-                .forEach(retiring::add);
-        return retiring;
+    /** Null for a null id, and for a node that is not known. */
+    List<@Nullable Contact> contacts(List<? extends @Nullable NodeId> ids) {
+        var contacts = new ArrayList<@Nullable Contact>();
+        for (NodeId id : ids) {
+            Result.Capabilities node = known.get(id);
+            contacts.add(node == null ? null : node.contact());
+        }
+        return contacts;
     }
 }

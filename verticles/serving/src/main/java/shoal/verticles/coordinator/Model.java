@@ -131,6 +131,11 @@ record Model(
         }
     }
 
+    /** This one if it is cut so already; otherwise as {@link #cutAt}. */
+    Model cutAs(List<LayerRange> ranges) {
+        return ranges.equals(shardRanges()) ? this : cutAt(ranges);
+    }
+
     /** The same model, cut elsewhere. @throws IllegalStateException if its shards are files */
     Model cutAt(List<LayerRange> ranges) {
         Whole file = whole;

@@ -8,11 +8,14 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,13 +32,17 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Moving;
 import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Placement;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
+import shoal.codec.pipeline.Privacy;
 import shoal.codec.pipeline.SpeedWindow;
+import shoal.codec.pipeline.Way;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.RoundTrips;
@@ -51,12 +58,13 @@ final class Placing {
     private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
 
     /** A machine that is busy answers late: shorter round trips are taken for those of a local network. */
-    private static final long LOCAL_ROUND_TRIP_NANOS = 5_000_000;
+    private static final long LOCAL_ROUND_TRIP_NANOS = 2 * LinkTimes.FAR_NANOS;
 
     private final Vertx vertx;
     private final Peers endpoint;
     private final Commands commands;
     private final Profile profile;
+    private final Set<NodeId> privateNodes;
     private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
     private final Map<Set<NodeId>, Long> measuredAt = new HashMap<>();
 
@@ -68,6 +76,7 @@ final class Placing {
         this.endpoint = endpoint;
         this.commands = commands;
         this.profile = profile;
+        privateNodes = profile.coordinator().privateNodeIds();
     }
 
     /**
@@ -89,13 +98,12 @@ final class Placing {
         }
 
         /** Returns a plan that is clearly better than the present pipeline, or null. */
-        private @Nullable PlacementPlan betterThan(Pipeline now) {
+        private @Nullable PlacementPlan betterThan(Way now) {
             var byPart = new ArrayList<List<NodeId>>();
             for (LayerRange part : parts) {
-                now.hops().stream()
-                        .filter(hop -> hop.shard().layers().contains(part))
-                        .findFirst()
-                        .ifPresent(hop -> byPart.add(List.of(hop.node().id())));
+                IntStream.range(0, now.cut().size())
+                        .filter(stage -> now.cut().get(stage).contains(part))
+                        .forEach(stage -> byPart.add(List.of(now.nodes().get(stage))));
             }
             return byPart.size() == parts.size() ? Moving.choose(question, plan, new Placement(byPart)) : null;
         }
@@ -110,14 +118,19 @@ final class Placing {
     record Improvement(@Nullable Planned better, long searchNanos) {}
 
     /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
-    Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Pipeline now) {
+    Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return measureWays(all).compose(_ -> {
             LinkTimes links = links(Map.copyOf(roundTrips), endpoint.nodeId());
+            // A node whose distance is unknown would pass for a local one.
+            List<Result.Capabilities> measured = all.stream()
+                    .filter(node ->
+                            now.runsOn(node.node()) || roundTrips.containsKey(Set.of(endpoint.nodeId(), node.node())))
+                    .toList();
             return vertx.executeBlocking(
                     () -> {
                         long began = System.nanoTime();
-                        Planned best = compute(model, all, links, sequences(), false, false);
+                        Planned best = compute(model, measured, links, sequences, false, false);
                         PlacementPlan chosen = best.betterThan(now);
                         Planned better = chosen == null ? null : cut(model, best.parts(), best.question(), chosen);
                         return new Improvement(better, System.nanoTime() - began);
@@ -171,7 +184,8 @@ final class Placing {
                         keep,
                         withContext
                                 ? memory(model).cuts(ranges, profile.compute().contextLength())
-                                : CutCosts.NONE);
+                                : CutCosts.NONE,
+                        privacy(model, ranges));
                 try {
                     return cut(
                             model,
@@ -183,7 +197,67 @@ final class Placing {
                 }
             }
         }
-        throw Objects.requireNonNull(refusal);
+        throw explained(model, nodes, Objects.requireNonNull(refusal));
+    }
+
+    /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
+    private PlacementPlanner.NoPlacementException explained(
+            Model model, List<Result.Capabilities> nodes, PlacementPlanner.NoPlacementException refusal) {
+        ModelParts parts = parts(model);
+        long all = parts.bytes().stream().mapToLong(Long::longValue).sum();
+        long here = nodes.stream().mapToLong(node -> memoryFor(model, node)).sum();
+        List<Result.Capabilities> own = nodes.stream()
+                .filter(node -> privateNodes.contains(node.node()))
+                .toList();
+        long ownHere = own.stream().mapToLong(node -> memoryFor(model, node)).sum();
+        long secret =
+                parts.privacy().parts().stream().mapToLong(parts.bytes()::get).sum();
+        String why;
+        if (!privateNodes.isEmpty() && own.isEmpty()) {
+            why =
+                    "no node of coordinator.privateNodes is here, and only they may have the first and the last layers. Start one of them.";
+        } else if (secret > ownHere) {
+            why = String.format(
+                    Locale.ROOT,
+                    "%s must stay on the nodes of coordinator.privateNodes and need %,d bytes; these have %,d. Add a private node, or take a smaller model.",
+                    secret == all
+                            ? "all layers of this model see token ids or choose tokens, so they"
+                            : "the layers that see token ids or choose tokens",
+                    secret,
+                    ownHere);
+        } else if (model.isUnsplit()
+                && !nodes.isEmpty()
+                && nodes.stream().allMatch(node -> node.pinnedShard() == null)) {
+            why = String.format(
+                    Locale.ROOT,
+                    "the nodes have too little memory: the model needs %,d bytes, in whole layers, and the %d node(s) here have %,d. It is served as soon as enough machines have joined.",
+                    all,
+                    nodes.size(),
+                    here);
+        } else {
+            return refusal;
+        }
+        return new PlacementPlanner.NoPlacementException(why);
+    }
+
+    /** The model as finely as it can be placed. */
+    ModelParts parts(Model model) {
+        List<LayerWeights.Part> finest = model.finestParts();
+        List<LayerRange> ranges = finest.stream().map(LayerWeights.Part::layers).toList();
+        return new ModelParts(
+                ranges,
+                finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                memory(model).cuts(ranges, profile.compute().contextLength()),
+                privacy(model, ranges));
+    }
+
+    private Privacy privacy(Model model, List<LayerRange> ranges) {
+        return new Privacy(
+                privateNodes,
+                IntStream.range(0, privateNodes.isEmpty() ? 0 : ranges.size())
+                        .filter(part -> model.layout().seesTokens(ranges.get(part)))
+                        .boxed()
+                        .collect(Collectors.toSet()));
     }
 
     private ContextMemory memory(Model model) {
@@ -222,20 +296,6 @@ final class Placing {
         return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan);
     }
 
-    /**
-     * Who computes the shards when one leaves; what others hold stays.
-     *
-     * @return fails with {@link PlacementPlanner.NoPlacementException} if nobody can
-     */
-    Future<List<NodeId>> keeping(Model model, Collection<Result.Capabilities> nodes) {
-        List<Result.Capabilities> all = List.copyOf(nodes);
-        return vertx.executeBlocking(
-                () -> PlacementPlanner.planKeeping(sizes(model), candidates(model, all)).nodesByShard().stream()
-                        .map(List::getFirst)
-                        .toList(),
-                false);
-    }
-
     /** A node computes much slower than it did; its own figures will tell only later. */
     void slow(NodeId node) {
         slowSince.put(node, System.nanoTime());
@@ -258,14 +318,20 @@ final class Placing {
                 .toList());
     }
 
-    /** Memory that each of the model's shards needs. */
-    static List<Long> sizes(Model model) {
-        return model.shardParts().stream().map(LayerWeights.Part::memoryBytes).toList();
-    }
-
-    /** Nodes as they could run the model's shards. */
-    static List<PlacementPlanner.Candidate> candidates(Model model, Collection<Result.Capabilities> nodes) {
-        return candidates(model, model.shardParts(), nodes);
+    /** @param unfit as {@link Member#unfit} */
+    static Member member(Model model, Result.Capabilities node, String unfit) {
+        var loaded = new HashSet<LayerRange>();
+        var onDisk = new HashSet<LayerRange>();
+        for (ModelManifest.Shard shard : model.manifest().shards()) {
+            node.loaded().stream()
+                    .filter(has -> has.piecesRoot().equals(shard.piecesRoot())
+                            && has.layers().last() < model.config().layers())
+                    .forEach(has -> loaded.add(has.layers()));
+            if (node.onDisk().contains(shard.piecesRoot())) {
+                onDisk.add(model.isUnsplit() ? new LayerRange(0, model.config().layers() - 1) : shard.layers());
+            }
+        }
+        return new Member(node.node(), memoryFor(model, node), node.pinnedShard(), loaded, onDisk, unfit);
     }
 
     private static List<PlacementPlanner.Candidate> candidates(
@@ -391,9 +457,5 @@ final class Placing {
             }
             return nanos == null || nanos < LOCAL_ROUND_TRIP_NANOS ? LinkTimes.LOCAL_NANOS : nanos / 2;
         };
-    }
-
-    int sequences() {
-        return profile.coordinator().placedFor();
     }
 }

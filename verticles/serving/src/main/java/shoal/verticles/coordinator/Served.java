@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -59,6 +60,10 @@ final class Served {
     private List<String> orders = List.of();
     private List<@Nullable Contact> spares = List.of();
     private Pipeline pipeline;
+
+    /** Null until the stages of the pipeline have joined. */
+    private @Nullable StageRoute route;
+
     private Pace pace = new Pace();
 
     /** Before the one in use; their stages keep what they hold until a token has passed it. */
@@ -83,6 +88,12 @@ final class Served {
 
         /** How rows are to travel, by the first layer of the stage that receives them. */
         IntFunction<ActivationType> activations(Model model);
+
+        /** Null if there is none. */
+        @Nullable DraftModel draft();
+
+        /** Whether a node may see token ids. */
+        boolean trusts(NodeId node);
 
         /** Under which this coordinator works. */
         int term();
@@ -128,11 +139,13 @@ final class Served {
         this.pipeline = pipeline;
         this.troubled = troubled;
         scheduler = new Scheduler(number, settings, Served::guess).reportingCacheHits();
+        if (wires.draft() != null) {
+            scheduler.withDraftModel();
+        }
         driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut);
         Embedder embedder = model.embedder();
-        embeddings = embedder == null
-                ? null
-                : new Embeddings(vertx, queue(embedder.pooling(), settings), frame -> send(0, frame));
+        embeddings =
+                embedder == null ? null : new Embeddings(vertx, queue(embedder.pooling(), settings), this::sendWork);
     }
 
     private EmbeddingQueue queue(Pooling pooling, Scheduler.Settings bounds) {
@@ -146,8 +159,7 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable
-    Embeddings embeddings() {
+    @Nullable Embeddings embeddings() {
         return embeddings;
     }
 
@@ -258,6 +270,7 @@ final class Served {
         pipeline = now;
         pace = new Pace();
         joined = false;
+        route = null;
         join(now)
                 .onSuccess(accepted -> {
                     if (pipeline == now && !closed) {
@@ -309,6 +322,9 @@ final class Served {
 
     private void begin(Pipeline now, List<Result.TaskAccepted> accepted, boolean tried) {
         joined = true;
+        var routed =
+                new StageRoute(number, now, wires::trusts, accepted.getLast().runsAhead(), this::send);
+        route = routed;
         Set<Integer> fresh = new HashSet<>();
         Map<Integer, CopiedPages> copies = new HashMap<>();
         List<String> before = orders;
@@ -338,7 +354,14 @@ final class Served {
                 accepted.stream().mapToInt(Served::longestSequence).min().orElseThrow();
         tellPlaced();
         tellSpares();
-        driver.feed(new Input.Ready(now.epoch(), accepted.size(), pages, fresh, copies, tried, traits(now, accepted)));
+        driver.feed(new Input.Ready(
+                now.epoch(),
+                accepted.size(),
+                pages,
+                fresh,
+                copies,
+                tried,
+                traits(now, accepted, routed.hasStrangers())));
     }
 
     private @Nullable PictureFeed pictures(long session) {
@@ -346,7 +369,7 @@ final class Served {
         return generation == null ? null : generation.listener.pictures();
     }
 
-    private StageTraits traits(Pipeline now, List<Result.TaskAccepted> accepted) {
+    private StageTraits traits(Pipeline now, List<Result.TaskAccepted> accepted, boolean hasStrangers) {
         int widest = now.hops().stream()
                 .skip(1)
                 .mapToInt(hop -> model.layout().rowWidth(hop.shard().layers().first()))
@@ -358,7 +381,9 @@ final class Served {
         return new StageTraits(
                 rooms,
                 Math.min(BatchHead.MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
-                accepted.getLast().draftBlock());
+                accepted.getLast().draftBlock() && !hasStrangers,
+                accepted.stream().allMatch(Result.TaskAccepted::runsAhead),
+                hasStrangers);
     }
 
     /** An older node tells only its pages. */
@@ -441,6 +466,12 @@ final class Served {
         }
     }
 
+    void hear(Frame.Barrier barrier) {
+        if (route != null) {
+            route.passed(barrier);
+        }
+    }
+
     void hear(Frame.StageFailed failure) {
         driver.feed(new Input.Failed(failure));
     }
@@ -470,12 +501,13 @@ final class Served {
         switch (effect) {
             case Effect.Send(Frame frame) -> {
                 if (frame instanceof Frame.TokenBatch batch) {
-                    Pictures.sendRows(batch.head(), this::pictures, rows -> send(0, rows));
+                    Pictures.sendRows(batch.head(), this::pictures, this::sendWork);
                 }
-                send(0, frame);
+                sendWork(frame);
             }
             case Effect.SendAgain(Frame.Replay replay) -> send(replay.head().stage(), replay);
             case Effect.Release(Frame.Release release) -> ways.values().forEach(way -> way.send(release));
+            case Effect.Guess wish -> Objects.requireNonNull(wires.draft()).guess(wish, driver::feed);
             case Effect.PromptRead read -> {
                 Running generation = running.get(read.session());
                 if (generation != null) {
@@ -529,6 +561,12 @@ final class Served {
                 generation.through = pipeline;
                 generation.listener.moved(pipeline, generation.exact);
             }
+        }
+    }
+
+    private void sendWork(Frame frame) {
+        if (route != null) {
+            route.send(frame);
         }
     }
 

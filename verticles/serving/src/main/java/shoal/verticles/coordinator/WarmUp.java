@@ -23,6 +23,7 @@ final class WarmUp {
     private final Generations generations;
     private final Duration most;
     private boolean due = true;
+    private boolean running;
 
     WarmUp(Vertx vertx, Generations generations, Duration most) {
         this.vertx = vertx;
@@ -35,6 +36,10 @@ final class WarmUp {
         due = false;
     }
 
+    boolean isRunning() {
+        return running;
+    }
+
     /** Runs at the first call only. It never fails: a pipeline that passed its canary may just have too short a context for it. */
     Future<Void> once(Model model, Pipeline through) {
         long bytes = model.manifest().shards().stream()
@@ -44,13 +49,15 @@ final class WarmUp {
         due = false;
         Future<Void> answers = Future.succeededFuture();
         if (!budget.isSpent(System.nanoTime())) {
+            running = true;
             LOG.info("warming up for {} s at most (coordinator.warmUpSeconds)", most.toSeconds());
             for (int i = 0; i < MOST_ANSWERS; i++) {
                 answers = answers.compose(_ -> answer(model, through, budget));
             }
         }
         return answers.onFailure(failure -> LOG.debug("the warm-up ends early: {}", failure.getMessage()))
-                .otherwiseEmpty();
+                .otherwiseEmpty()
+                .andThen(_ -> running = false);
     }
 
     private Future<Void> answer(Model model, Pipeline through, WarmUpBudget budget) {

@@ -23,6 +23,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
@@ -79,8 +80,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** What this node is in a pipeline, and who is beside it in the present epoch. */
     private record Member(Command.ExecuteTask task, PipelineStage stage, CopySender copies, Ways ways) {
-        @Nullable
-        FrameStream next() {
+        @Nullable FrameStream next() {
             return ways.next();
         }
 
@@ -281,7 +281,8 @@ public final class InferenceStageVerticle extends VerticleBase {
                     fresh ? shelf.held(task.pipeline(), stage) : Result.HeldCopies.NONE,
                     room.contextLength(),
                     room.snapshotPages(),
-                    stage.draftBlock() != null);
+                    stage.draftBlock() != null,
+                    true);
         });
     }
 
@@ -383,11 +384,28 @@ public final class InferenceStageVerticle extends VerticleBase {
                 shelve(pages.shard(), pages.layers(), pages.order(), stream, done, stage -> shelf.put(stage, pages));
             } else if (frame instanceof Frame.SnapshotPart part) {
                 shelve(part.shard(), part.layers(), part.order(), stream, done, stage -> shelf.put(stage, part));
+            } else if (usurpsCoordinator(frame, stream.peer().id())) {
+                done.run();
+                stream.refuse(ErrorCode.NOT_ALLOWED, "only a pipeline's coordinator may send " + frame.type());
             } else if (!take(frame, done)) {
                 done.run();
                 stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
             }
         });
+    }
+
+    /** Every stage knows its pipeline's number. It must not use that to make another stage hand out keys and values, or feed the first one. */
+    private boolean usurpsCoordinator(Frame frame, NodeId sender) {
+        Key key = switch (frame) {
+            case Frame.TokenBatch batch ->
+                new Key(batch.head().pipeline(), batch.head().stage());
+            case Frame.Replay(BatchHead head) -> new Key(head.pipeline(), head.stage());
+            case Frame.PictureRows rows -> new Key(rows.pipeline(), 0);
+            case Frame.CopyTo copies -> new Key(copies.pipeline(), copies.stage());
+            default -> null;
+        };
+        Member member = key == null ? null : members.get(key);
+        return member != null && !member.task().coordinator().id().equals(sender);
     }
 
     /**
@@ -437,6 +455,12 @@ public final class InferenceStageVerticle extends VerticleBase {
                 });
             case Frame.Embed texts -> embed(texts, done);
             case Frame.Release release -> release(release);
+            case Frame.Barrier barrier -> {
+                Member member = member(barrier.pipeline(), barrier.epoch(), barrier.stage());
+                if (member != null) {
+                    member.coordinator().send(barrier);
+                }
+            }
             case Frame.CopyTo copies -> {
                 Member member = member(copies.pipeline(), copies.epoch(), copies.stage());
                 if (member != null) {
@@ -484,8 +508,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** What is done on the computing thread: gives a frame to send, or null. */
     private interface Task {
-        @Nullable
-        Frame run(Member member);
+        @Nullable Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

@@ -444,7 +444,7 @@ final class PipelineStage implements AutoCloseable {
                         token = sampling.sample(slice.session(), logits, position + i);
                     }
                     tokens.add(token);
-                    if (i < drafted.size() && token.token() != drafted.get(i)) {
+                    if (!slice.goesOnAfter(i, token.token())) {
                         break;
                     }
                 }

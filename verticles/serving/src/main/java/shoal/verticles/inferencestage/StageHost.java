@@ -80,10 +80,13 @@ public final class StageHost implements AutoCloseable {
     record Open(Local.LoadedShard shard, ModelFile file, Stage stage, String kind, long tokenBytes) {
         /** Whether the other is another cut of the same layers, which is dropped once this one computes. */
         boolean replaces(Open other) {
-            return other != this
-                    && shard.piecesRoot().equals(other.shard.piecesRoot())
-                    && stage.range().first() <= other.stage.range().last()
-                    && other.stage.range().first() <= stage.range().last();
+            return other != this && overlaps(other.shard.piecesRoot(), other.stage.range());
+        }
+
+        boolean overlaps(Hash256 piecesRoot, LayerRange layers) {
+            return shard.piecesRoot().equals(piecesRoot)
+                    && stage.range().first() <= layers.last()
+                    && layers.first() <= stage.range().last();
         }
 
         void close() {
@@ -204,7 +207,7 @@ public final class StageHost implements AutoCloseable {
         long needed = 0;
         try {
             file.willSettle(wish.file(), LayerWeights.passed(file.header(), wish.layers()));
-            needed = reserve(file, wish.layers());
+            needed = reserve(file, wish.piecesRoot(), wish.layers());
             Local.Coming coming = wish.coming();
             ComingTensors tensors = coming == null
                     ? null
@@ -299,12 +302,16 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** Keeps what the layers need for them while they are opened; says how many bytes. */
-    private synchronized long reserve(ModelFile file, LayerRange layers) {
+    private synchronized long reserve(ModelFile file, Hash256 piecesRoot, LayerRange layers) {
         StageMemory needs = Architectures.memory(file.header(), layers, cacheType);
         int context = Math.min(leastContext, Architectures.config(file.header()).contextLength());
         long needed = StageRoom.neededBytes(needs, context);
+        // Another cut of the same layers maps the same bytes, and is dropped once this one computes.
         long taken = reservedBytes
-                + open.stream().mapToLong(stage -> stage.shard().memoryBytes()).sum();
+                + open.stream()
+                        .filter(stage -> !stage.overlaps(piecesRoot, layers))
+                        .mapToLong(stage -> stage.shard().memoryBytes())
+                        .sum();
         if (needed > memoryBytes - taken) {
             throw new IllegalStateException(String.format(
                     java.util.Locale.ROOT,

@@ -18,12 +18,20 @@ import shoal.codec.wire.TokenLogprob;
  * from token to token. On the computing thread alone.
  */
 final class StageSampling {
+    /** More than a sequence can run ahead. */
+    private static final int REMEMBERED = 2 * Slice.MAX_UNVERIFIED;
+
     private final Sampler sampler;
     private final Sampler greedy;
     private final int promptSize;
     private final boolean looksBack;
     private final TokenHistory history;
-    private SamplingState state;
+    private final SamplingState opened;
+
+    /** The state before each of the last positions. What was sampled after a wrong guess is sampled again. */
+    private final SamplingState[] states = new SamplingState[REMEMBERED];
+
+    private final int[] positions = new int[REMEMBERED];
 
     /** @param tokenizer may be null where sampling needs none */
     StageSampling(Frame.OpenSequence open, @Nullable Tokenizer tokenizer) {
@@ -32,7 +40,7 @@ final class StageSampling {
         promptSize = open.promptSize();
         looksBack = open.sampling().needsHistory();
         history = new TokenHistory(open.promptSize());
-        state = open.state();
+        opened = open.state();
     }
 
     /**
@@ -77,7 +85,7 @@ final class StageSampling {
                 .map(TokenLogprob::logprob)
                 .findFirst()
                 .orElse((float) logprob);
-        return new Frame.SampledToken(session, position, token, told, best.top(), state);
+        return new Frame.SampledToken(session, position, token, told, best.top(), opened);
     }
 
     /** As {@link Sampler#deciding}. */
@@ -87,7 +95,7 @@ final class StageSampling {
 
     /** The token at a position, by the highest logits, which are as many as {@link #deciding} says. */
     Frame.SampledToken sample(long session, TopLogits top, int position) {
-        return told(session, position, sampler.sample(top, position, state));
+        return told(session, position, sampler.sample(top, position, before(position)));
     }
 
     /** The token at a position, behind these logits, which may be changed. */
@@ -95,11 +103,18 @@ final class StageSampling {
         if (looksBack) {
             history.truncate(position);
         }
-        return told(session, position, sampler.sample(logits, position, history, state));
+        return told(session, position, sampler.sample(logits, position, history, before(position)));
+    }
+
+    /** No position is 0, so an unused slot matches none. */
+    private SamplingState before(int position) {
+        return positions[position % REMEMBERED] == position ? states[position % REMEMBERED] : opened;
     }
 
     private Frame.SampledToken told(long session, int position, SampledToken chosen) {
-        state = chosen.next();
+        SamplingState state = chosen.next();
+        positions[(position + 1) % REMEMBERED] = position + 1;
+        states[(position + 1) % REMEMBERED] = state;
         if (looksBack) {
             history.add(chosen.id());
         }

@@ -7,6 +7,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,7 +29,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Which nodes take work, by the capabilities that they tell over the bus. */
 @Timeout(60)
-final class MembersTest implements Watch.Listener {
+final class MembersTest implements Watch.Listener, Members.Listener {
     private final Vertx vertx = Vertx.vertx();
     private final CommandBus bus = CommandBus.install(vertx);
 
@@ -46,16 +47,16 @@ final class MembersTest implements Watch.Listener {
         Promise<String> waiting = Promise.promise();
         vertx.runOnContext(_ -> {
             var watch = new Watch(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
-            var members = new Members(
-                    vertx, bus, new Commands(bus, own.nodeId()), new ProfileReader().read(), watch, _ -> {});
+            var members =
+                    new Members(vertx, bus, new Commands(bus, own.nodeId()), new ProfileReader().read(), watch, this);
             members.ask(older, "is up")
-                    .compose(_ -> {
+                    .map(_ -> {
                         assertTrue(members.isWorking(older));
                         members.require(new NodeNeeds(family, embeds, newerTypes));
                         assertFalse(members.isWorking(older));
-                        return members.await(1, waiting::tryComplete);
+                        return members.unfit(Objects.requireNonNull(members.get(older)));
                     })
-                    .onFailure(waiting::tryFail);
+                    .onComplete(waiting);
         });
         String reason = waiting.future().await();
         assertTrue(reason.contains(older.toShortHex() + " is too old for " + lacked), reason);
@@ -91,4 +92,10 @@ final class MembersTest implements Watch.Listener {
 
     @Override
     public void heardOf(Epoch epoch) {}
+
+    @Override
+    public void joined(NodeId node) {}
+
+    @Override
+    public void described(NodeId node) {}
 }

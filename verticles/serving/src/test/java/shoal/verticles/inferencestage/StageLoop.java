@@ -169,6 +169,7 @@ final class StageLoop implements AutoCloseable {
             case Effect.Fail fail -> throw new AssertionError(fail.toString());
             case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
             case Effect.Proven _ -> {}
+            case Effect.Guess wish -> throw new AssertionError(wish.toString());
         }
     }
 

@@ -148,6 +148,7 @@ public final class Doors {
                                 new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text()))
                         .map(ProviderRecord::provider)
                         .filter(coordinator -> !coordinator.id().equals(endpoint.nodeId()))
+                        .filter(coordinator -> profile.coordinator().trusts(coordinator.id()))
                         .toList())
                 .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()));
         return (listed.isEmpty() ? lookup : lookup.timeout(LOOKUP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS))

@@ -1,0 +1,197 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.StageSettings;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.client.GenerateClient;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.ShippedProfile;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.path.UdpPath;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.pieces.CapturedLog;
+
+/** A rendezvous, nodes and a coordinator in this process, with the shipped profiles, over the bundled model as one unsplit file. */
+final class SmallSwarm implements AutoCloseable {
+    static final Path MODEL =
+            Path.of(System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
+
+    /** A layer and its keys and values take 0.9 MB, and either end 0.3 MB more. */
+    static final String ONE_END = "compute.memoryBytes=1400000";
+
+    static final String BOTH_ENDS = "compute.memoryBytes=2600000";
+    static final String FIVE_LAYERS = "compute.memoryBytes=5000000";
+
+    final CapturedLog log = new CapturedLog();
+
+    /** Every frame that came to a node's stage or projector, by the node's name. */
+    final Map<String, Queue<Frame>> received = new ConcurrentHashMap<>();
+
+    private final Path directory;
+    private final String cluster = "cluster.name=small-" + UUID.randomUUID();
+    private final Map<String, RoleProcess> processes = new LinkedHashMap<>();
+    private final List<UdpPath> paths = new ArrayList<>();
+    private final ExecutorService threads = Executors.newCachedThreadPool();
+
+    SmallSwarm(Path directory) throws Exception {
+        this.directory = directory;
+        Path seeds = Files.createDirectory(directory.resolve("seeds"));
+        Files.copy(MODEL, seeds.resolve("stories.gguf"));
+        start(Role.RENDEZVOUS, "rendezvous", "store.seedDirectory=" + seeds);
+    }
+
+    NodeId id(String name) throws IOException {
+        return Identity.loadOrCreate(
+                        Files.createDirectories(directory.resolve(name)).resolve("identity.pem"))
+                .nodeId();
+    }
+
+    /** Starts a node that others reach with this delay each way. */
+    void node(String name, int delayMillis, String... keys) throws Exception {
+        int port;
+        try (var free = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
+            port = free.getLocalPort();
+        }
+        paths.add(new UdpPath(new Endpoint("127.0.0.1", port), UdpPath.Conditions.of(0, delayMillis), 1));
+        start(
+                Role.NODE,
+                name,
+                Stream.concat(
+                                Stream.of(
+                                        "quic.port=" + port,
+                                        "quic.advertise=" + paths.getLast().entrance()),
+                                Stream.of(keys))
+                        .toArray(String[]::new));
+    }
+
+    void start(Role role, String name, String... keys) throws Exception {
+        var reader = new ProfileReader()
+                .file(ShippedProfile.write(role.text(), directory))
+                .storeDirectory(directory.resolve(name))
+                .set("quic.port=0")
+                .set("api.port=0")
+                .set(cluster)
+                .set("cluster.port=19701") // Other tests' buses begin at other ports.
+                .set("cluster.drainSeconds=0")
+                .set("compute.device=cpu")
+                .set("compute.threads=1");
+        if (role != Role.RENDEZVOUS) {
+            reader.set("bootstrap=" + address("rendezvous"));
+        }
+        Stream.of(keys).forEach(reader::set);
+        var process = new RoleProcess(reader.read(), role, "test", false);
+        Queue<Frame> frames = received.computeIfAbsent(name, _ -> new ConcurrentLinkedQueue<>());
+        process.aroundComputing(peers -> recording(peers, frames));
+        processes.put(name, process);
+        threads.submit(() -> {
+            process.run(false);
+            return null;
+        });
+        process.awaitReady(Duration.ofSeconds(60));
+    }
+
+    @SuppressWarnings("unchecked")
+    private static Peers recording(Peers peers, Queue<Frame> frames) {
+        return intercepting(
+                Peers.class,
+                peers,
+                "onStream",
+                onStream -> (Consumer<FrameStream>) stream -> ((Consumer<FrameStream>) onStream)
+                        .accept(intercepting(
+                                FrameStream.class, stream, "onFrame", onFrame -> (Consumer<Frame>) frame -> {
+                                    frames.add(frame);
+                                    ((Consumer<Frame>) onFrame).accept(frame);
+                                })));
+    }
+
+    /** The target, with the last argument of one method replaced. */
+    private static <T> T intercepting(Class<T> type, T target, String name, UnaryOperator<Object> replace) {
+        return type.cast(java.lang.reflect.Proxy.newProxyInstance(
+                type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> {
+                    if (method.getName().equals(name)) {
+                        arguments[arguments.length - 1] = replace.apply(arguments[arguments.length - 1]);
+                    }
+                    Object result = method.invoke(target, arguments);
+                    return result == target ? proxy : result;
+                }));
+    }
+
+    void end(String name) {
+        processes.remove(name).end();
+    }
+
+    /** Waits for the coordinator to use a pipeline of these nodes. */
+    void awaitReady(String... nodes) throws IOException {
+        var stages = new ArrayList<String>();
+        for (String node : nodes) {
+            stages.add("[0-9-]+@" + id(node).toShortHex());
+        }
+        log.awaitLine("ready: .* on " + String.join(", ", stages) + ", epoch .*");
+    }
+
+    /** Asserts that the swarm says what the model says in one process. @param midway runs after a third of the tokens */
+    void assertAnswers(int tokens, Sampling sampling, Runnable midway) throws Exception {
+        String prompt = "Once upon a time";
+        List<Integer> expected;
+        try (ModelFile file = ModelFile.open(MODEL);
+                Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.providerFor("auto", "cpu"), 1, 0))
+                        .kernels();
+                var alone = LocalGenerator.open(file, new StageSettings(kernels, 512, CacheType.F16))) {
+            expected = alone.generate(prompt, tokens, sampling, _ -> {}).tokens();
+        }
+        var heard = new AtomicInteger();
+        try (var client = new GenerateClient(null, "test")) {
+            GenerateClient.Answer answer = client.generate(
+                    List.of(address("coordinator")), new Frame.Generate(prompt, tokens, sampling), _ -> {
+                        if (heard.incrementAndGet() == tokens / 3) {
+                            midway.run();
+                        }
+                    });
+            assertEquals(expected, answer.tokens());
+        }
+    }
+
+    private Endpoint address(String name) throws IOException {
+        return RunningNote.read(directory.resolve(name)).orElseThrow().quic();
+    }
+
+    @Override
+    public void close() {
+        processes.values().forEach(RoleProcess::end);
+        threads.close();
+        paths.forEach(UdpPath::close);
+        log.close();
+    }
+}
