@@ -21,13 +21,20 @@ import shoal.verticles.cli.files.Models;
 public final class ServingCommand extends BenchCommand {
     private static final int MAX_LONG_PROMPT = 1 << 18;
     private static final Set<String> PARTS =
-            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "fairness", "rpc");
+            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "fairness", "distance", "rpc");
 
     @Option(
             names = "--model",
             paramLabel = "MODEL",
-            description = "A file, folder or hub name; else one of random weights is made.")
+            description =
+                    "A file, folder or hub name; else one of random weights is made, and distance takes the bundled one.")
     private @Nullable String model;
+
+    @Option(
+            names = "--draft",
+            paramLabel = "MODEL",
+            description = "The draft model in distance; else the model's own Q4_0 form is made.")
+    private @Nullable String draft;
 
     @Option(
             names = "--like",
@@ -51,6 +58,7 @@ public final class ServingCommand extends BenchCommand {
             description = "What to measure: shipped (all cores, from the first answer on), "
                     + "hop, decode, prefill, users, kill (a spare takes over), peers (weights come from peers), "
                     + "fairness (short answers beside a long prompt, and its next turn), "
+                    + "distance (stages 130 ms apart, with and without a draft model), "
                     + "rpc (needs --peer) (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private List<String> parts;
@@ -208,6 +216,10 @@ public final class ServingCommand extends BenchCommand {
         if (parts.contains("fairness")) {
             new Fairness(settings, report, ServingCommand::progress).measure(longPrompt, nodes);
         }
+        if (parts.contains("distance")) {
+            new Distance(settings, report, ServingCommand::progress)
+                    .measure(draft == null ? null : Models.resolve(draft));
+        }
         Path binaries = peer;
         if (parts.contains("rpc") && binaries != null) {
             new LlamaRpc(binaries, settings, report, ServingCommand::progress).measure();
@@ -216,6 +228,9 @@ public final class ServingCommand extends BenchCommand {
     }
 
     private Path model() throws IOException {
+        if (model == null && like == null && parts.contains("distance")) {
+            return Distance.bundledModel(); // Random weights write no prose, and nothing could guess them.
+        }
         String shape = like != null ? like : parts.contains("fairness") ? "gemma3-1b" : "llama-1b";
         return model != null
                 ? Models.resolve(model)

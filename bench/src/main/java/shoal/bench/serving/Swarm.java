@@ -45,6 +45,7 @@ final class Swarm implements AutoCloseable {
     private final String kernels;
     private final Path model;
     private final @Nullable Path logs;
+    private final @Nullable Homes homes;
     private String bootstrap = "";
     private @Nullable Member coordinator;
     private int started;
@@ -82,7 +83,9 @@ final class Swarm implements AutoCloseable {
             command.addAll(arguments);
             command.addAll(List.of(
                     "--config", ShippedProfile.write(arguments.getFirst(), home).toString()));
-            command.addAll(List.of("--events", "--exit-with-stdin", "--port", "0", "--cluster", cluster));
+            command.addAll(List.of("--events", "--exit-with-stdin", "--cluster", cluster));
+            command.addAll(
+                    homes == null ? List.of("--port", "0") : homes.options(name.equals("node" + (shape.stages() - 1))));
             process = new ProcessBuilder(command)
                     .directory(home.toFile())
                     .redirectError(log.toFile())
@@ -149,6 +152,16 @@ final class Swarm implements AutoCloseable {
      * @param settings say which model, unsplit; it is cut for the nodes that compute
      */
     Swarm(ServingCommand.Settings settings, Shape shape) throws IOException, InterruptedException {
+        this(settings, shape, null, List.of());
+    }
+
+    /**
+     * @param homes puts the node of the last stage far from all others; null for none
+     * @param keys for the coordinator's profile
+     */
+    Swarm(ServingCommand.Settings settings, Shape shape, @Nullable Homes homes, List<String> keys)
+            throws IOException, InterruptedException {
+        this.homes = homes;
         this.model = settings.model();
         this.shape = shape;
         this.threads = settings.threads();
@@ -159,18 +172,18 @@ final class Swarm implements AutoCloseable {
             split(model, shape.stages(), seeds);
             Member rendezvous = new Member("rendezvous", List.of("rendezvous", "--seed-dir", seeds.toString()));
             bootstrap = rendezvous.await("ready").path("quic").asString();
-            Member door = new Member(
+            var arguments = new ArrayList<>(List.of(
                     "coordinator",
-                    List.of(
-                            "coordinator",
-                            "--bootstrap",
-                            bootstrap,
-                            "--set",
-                            "coordinator.nodes=" + shape.count(),
-                            "--set",
-                            "coordinator.spares=" + shape.ready(),
-                            "--set",
-                            "api.port=0"));
+                    "--bootstrap",
+                    bootstrap,
+                    "--set",
+                    "coordinator.nodes=" + shape.count(),
+                    "--set",
+                    "coordinator.spares=" + shape.ready(),
+                    "--set",
+                    "api.port=0"));
+            keys.forEach(key -> arguments.addAll(List.of("--set", key)));
+            Member door = new Member("coordinator", arguments);
             coordinator = door;
             addNodes(IntStream.range(0, shape.count())
                     .map(i -> i % shape.stages())

@@ -97,4 +97,17 @@ class ServingCommandIT {
             assertEquals(ours / theirs, json.path("ratios").get(i).path("value").asDouble(), 1e-9);
         }
     }
+
+    @Test
+    @Tag("slow")
+    void guessesCrossADistanceAndLeaveTheTextAlone() throws Exception {
+        Path report = folder.resolve("report.json");
+        assertEquals(
+                0,
+                new CommandLine(new ServingCommand())
+                        .execute("--parts=distance", "--tokens=24", "--rounds=1", "--report=" + report));
+        JsonNode json = JsonMapper.shared().readTree(Files.readString(report));
+        assertEquals(2, json.path("rows").size(), json::toString);
+        assertTrue(json.path("rows").get(1).path("tokens/s").asDouble() > 0, json::toString);
+    }
 }

@@ -109,6 +109,7 @@ public final class UdpPath implements AutoCloseable {
     private final Thread thread;
     private long order;
     private volatile Predicate<SocketAddress> cut = _ -> false;
+    private volatile Predicate<SocketAddress> near = _ -> false;
     private volatile boolean closed;
 
     /** @param seed of what is lost */
@@ -152,6 +153,11 @@ public final class UdpPath implements AutoCloseable {
      */
     public void cut(Predicate<SocketAddress> senders) {
         cut = senders;
+    }
+
+    /** From now on these senders and their answers are not delayed. The predicate is asked on the path's own thread. */
+    public void near(Predicate<SocketAddress> senders) {
+        near = senders;
     }
 
     /** Bytes that have come through, both ways. */
@@ -259,7 +265,8 @@ public final class UdpPath implements AutoCloseable {
         }
         byte[] bytes = new byte[size];
         input.get(bytes);
-        onTheWay.add(new Datagram(due + conditions.delayNanos, order++, out, to, ByteBuffer.wrap(bytes)));
+        onTheWay.add(new Datagram(
+                near.test(sender) ? due : due + conditions.delayNanos, order++, out, to, ByteBuffer.wrap(bytes)));
     }
 
     private void sendDue() throws IOException {
