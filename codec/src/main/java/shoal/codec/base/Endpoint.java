@@ -47,6 +47,8 @@ public record Endpoint(String host, int port) {
                     return new Endpoint(text.substring(0, colon), Integer.parseInt(text.substring(colon + 1)));
                 }
             }
+        } catch (NumberFormatException noNumber) {
+            throw new MalformedException("'" + text + "': the port is no number", noNumber);
         } catch (IllegalArgumentException refused) {
             throw new MalformedException("'" + text + "': " + refused.getMessage(), refused);
         }

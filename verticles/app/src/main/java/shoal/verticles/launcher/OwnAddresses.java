@@ -105,9 +105,12 @@ public final class OwnAddresses {
         }
         boolean isArranged =
                 profile.cluster().host() != null || !profile.quic().advertise().isEmpty();
-        boolean isHidden = profile.cluster().secretFile() != null
-                && !network.isOwn(InetAddress.getByName(welcome.observed().host()));
-        return !welcome.busMembers().isEmpty() && (isArranged || !isHidden);
+        InetAddress seen = InetAddress.getByName(welcome.observed().host());
+        return !welcome.busMembers().isEmpty()
+                && (isArranged
+                        || profile.cluster().secretFile() == null
+                        || network.isOwn(seen)
+                        || !isSeenAt(seen, welcome));
     }
 
     /** The addresses to tell others where there is no bus, with port 0 for the bound one. */

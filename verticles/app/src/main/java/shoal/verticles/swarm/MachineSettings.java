@@ -47,6 +47,13 @@ public record MachineSettings(Path store, String software, String machineName, C
                 .toList();
     }
 
+    /** @throws ProfileException if this machine cannot listen where it is told to */
+    public void check() throws IOException {
+        if (!profile().quic().isAnyAddress()) {
+            rendezvousPort();
+        }
+    }
+
     /** Invitations name this port, so it stays the same from start to start where it can. */
     int rendezvousPort() throws IOException {
         return freeFrom(profile().quic().port());

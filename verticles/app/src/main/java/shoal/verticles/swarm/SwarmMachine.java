@@ -56,6 +56,7 @@ public final class SwarmMachine implements AutoCloseable {
     private @Nullable RoleProcess rendezvous;
     private @Nullable RoleProcess node;
     private volatile @Nullable String api;
+    private volatile Runnable pipelineListener = () -> {};
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
     private final Departure left = new Departure();
 
@@ -186,13 +187,20 @@ public final class SwarmMachine implements AutoCloseable {
 
     private void startCoordinator(String model, Consumer<ProfileReader> more) throws IOException, InterruptedException {
         boolean servesUser = book.isOwner() && coordinators.isEmpty();
-        coordinators.put(model, start(Role.COORDINATOR, "coordinator" + coordinators.size(), 0, reader -> {
-            reader.option("MODEL", "coordinator.model", model);
-            if (!servesUser) {
-                reader.set("api.host=127.0.0.1").set("api.port=0"); // Requests are forwarded to it.
-            }
-            more.accept(reader);
-        }));
+        coordinators.put(
+                model,
+                start(
+                        Role.COORDINATOR,
+                        "coordinator" + coordinators.size(),
+                        0,
+                        reader -> {
+                            reader.option("MODEL", "coordinator.model", model);
+                            if (!servesUser) {
+                                reader.set("api.host=127.0.0.1").set("api.port=0"); // Requests are forwarded to it.
+                            }
+                            more.accept(reader);
+                        },
+                        bus -> bus.listen(Addresses.SWARM_READY, _ -> pipelineListener.run())));
     }
 
     private RoleProcess start(Role role, String name, int port, Consumer<ProfileReader> more)
@@ -321,7 +329,7 @@ public final class SwarmMachine implements AutoCloseable {
 
     /** Calls the listener whenever one of this machine's coordinators has set up a pipeline. */
     public void onPipeline(Runnable listener) {
-        coordinators.values().forEach(each -> each.running().bus().listen(Addresses.SWARM_READY, _ -> listener.run()));
+        pipelineListener = listener;
     }
 
     /**

@@ -166,6 +166,15 @@ final class CliBadInputTest {
         # shards
         split G/model.gguf --shards 9 --out D/out         | 1 | shard count is 9, allowed 1..8
         split G/model.gguf --shards 0 --out D/out         | 1 | shard count is 0, allowed 1..8
+        join G/two/shard-0.gguf G/two/shard-1.gguf        | 2 | Name it with --out FILE
+        join sh1-h8zx-4r4x-xvmj --store D/store           | 2 | the invitation is mistyped
+        join sh2-h8zx-4r4x-xvmj --store D/store           | 2 | the invitation is of version 2
+        status sh1-h8zx-4r4x-xvmj                         | 2 | not understood: 'sh1-…'
+        status --store D/store                            | 1 | there is no swarm in
+        invite --expires soon                             | 2 | --expires is 'soon'
+        invite --uses 0                                   | 2 | --uses is 0, allowed are 1..256
+        up --port 0 --store D/store                       | 2 | Name a model: shoal up MODEL
+        up G/model.gguf --port 0 --relay a:b              | 2 | the port is no number
         join G/two/shard-0.gguf --out D/joined.gguf       | 1 | are missing: it has 2
         join G/two/shard-0.gguf G/four/shard-1.gguf --out D/joined.gguf | 1 | another model or split
         join G/two/shard-0.gguf D/none.gguf --out D/joined.gguf | 1 | none.gguf does not exist

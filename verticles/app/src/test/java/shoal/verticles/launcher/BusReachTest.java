@@ -46,6 +46,8 @@ class BusReachTest {
     private Endpoint shut;
     private Endpoint open;
     private Profile profile;
+    private boolean bypasses;
+    private final BlockingQueue<String> bypassed = new LinkedBlockingQueue<>();
 
     @BeforeEach
     void bind() throws IOException {
@@ -85,7 +87,12 @@ class BusReachTest {
                 .await();
         endpoint.tellBusMembers(() -> List.of(open));
         vertx.deployVerticle(new BusReach(
-                        endpoint, profile.cluster(), role, bus, _ -> false, text -> warnings.add(role + ": " + text)))
+                        endpoint,
+                        profile.cluster(),
+                        role,
+                        bus,
+                        peer -> bypasses && bypassed.add(role + " with " + peer.role()),
+                        text -> warnings.add(role + ": " + text)))
                 .await();
         return endpoint;
     }
@@ -102,6 +109,15 @@ class BusReachTest {
                     warning);
         }
         assertFalse(BusReach.askToDial(coordinator, shut).await().failure().isEmpty());
+        assertNull(warnings.peek());
+    }
+
+    @Test
+    void bothSidesTurnToQuicWhereTheyCan() throws Exception {
+        bypasses = true;
+        member(Role.NODE, shut).connect(member(Role.COORDINATOR, open).bound()).await();
+        assertEquals(
+                List.of("COORDINATOR with NODE", "NODE with COORDINATOR"), List.of(bypassed.take(), bypassed.take()));
         assertNull(warnings.peek());
     }
 

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -13,7 +14,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Introduction;
 import shoal.codec.wire.Role;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 
@@ -79,6 +82,35 @@ class OwnAddressesTest {
                         InetAddress.ofLiteral(told),
                         quic == null ? List.of() : List.of(new Endpoint(quic, 0))),
                 choose(keys, bus));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            quic.port=0                | 198.51.100.1 | 203.0.113.9 | commands | false
+            quic.port=0                | 198.51.100.1 | 203.0.113.9 | older    | true
+            quic.port=0                | 10.8.0.1     | 203.0.113.9 | commands | true
+            quic.advertise=203.0.113.9 | 198.51.100.1 | 203.0.113.9 | commands | true
+            quic.port=0                | 198.51.100.1 | 192.168.1.2 | commands | true
+            quic.port=0                |              | 192.168.1.2 | commands | false
+            cluster.eventBus=false     | 198.51.100.1 | 192.168.1.2 | commands | false
+            """)
+    void theBusIsJoinedOnlyWhereItCanWork(String key, String bus, String seen, String feature, boolean joins)
+            throws IOException {
+        Profile profile = new ProfileReader()
+                .set("cluster.secretFile=s")
+                .set("quic.host=0.0.0.0")
+                .set(key)
+                .read();
+        var welcome = new Frame.Welcome(
+                "test",
+                Role.RENDEZVOUS,
+                "shoal",
+                List.of(new Endpoint("198.51.100.1", 1)),
+                new Endpoint(seen, 1),
+                bus == null ? List.of() : List.of(new Endpoint(bus, 1)),
+                Hash256.ZERO,
+                new Introduction(List.of(feature), ByteBuffer.allocate(0)));
+        assertEquals(joins, new OwnAddresses(profile, MACHINE).joinsBus(welcome));
     }
 
     @ParameterizedTest

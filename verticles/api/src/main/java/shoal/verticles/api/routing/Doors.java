@@ -43,7 +43,7 @@ import tools.jackson.databind.json.JsonMapper;
  */
 public final class Doors {
     static final Comparator<Served> READY_FIRST =
-            Comparator.comparing(each -> !each.card().ready());
+            Comparator.comparing(each -> !each.card().accepting());
 
     private static final Logger LOG = LoggerFactory.getLogger(Doors.class);
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -55,7 +55,7 @@ public final class Doors {
 
     private static final Duration LOOKUP_PATIENCE = Duration.ofMillis(500);
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
-    private static final Duration TAKE_OVER = Duration.ofSeconds(30);
+    private static final Duration TAKE_OVER = Duration.ofSeconds(20);
 
     private static final int MAX_PAGE_BYTES = 512 * 1024;
     private static final int MAX_MODELS_EACH = 64;
@@ -67,6 +67,7 @@ public final class Doors {
     private final Map<NodeId, Long> silentSince = new LinkedHashMap<>();
     private List<Served> known = List.of();
     private List<Contact> listed = List.of();
+    private long takeOverUntilNanos = System.nanoTime();
     private long knownSince;
     private @Nullable Future<List<Served>> looking;
 
@@ -104,10 +105,20 @@ public final class Doors {
         return known;
     }
 
-    /** Where a model is ready, or null. */
+    /** Whether a coordinator has fallen silent just now, so that a standby may be taking its model over. */
+    boolean expectsTakeOver() {
+        return System.nanoTime() - takeOverUntilNanos < 0;
+    }
+
+    /** Completes when it is worth asking again. */
+    Future<Void> pause() {
+        return vertx.timer(WATCH_INTERVAL.toMillis());
+    }
+
+    /** Where requests for a model are taken, or null. */
     Future<@Nullable Contact> find(String model) {
         return models().map(all -> all.stream()
-                .filter(each -> each.card().ready() && each.card().name().equals(model))
+                .filter(each -> each.card().accepting() && each.card().name().equals(model))
                 .map(Served::coordinator)
                 .findFirst()
                 .orElse(null));
@@ -164,13 +175,13 @@ public final class Doors {
         return models().compose(all -> {
             List<Served> others = others(all, model, gone);
             Contact ready = others.stream()
-                    .filter(each -> each.card().ready())
+                    .filter(each -> each.card().accepting())
                     .map(Served::coordinator)
                     .findFirst()
                     .orElse(null);
             return ready != null || others.isEmpty() || System.nanoTime() - untilNanos > 0
                     ? Future.succeededFuture(ready)
-                    : vertx.timer(WATCH_INTERVAL.toMillis()).compose(_ -> successor(model, gone, untilNanos));
+                    : pause().compose(_ -> successor(model, gone, untilNanos));
         });
     }
 
@@ -192,7 +203,7 @@ public final class Doors {
                     if (request.isOver()) {
                         vertx.cancelTimer(timer);
                     } else if (others(lastKnown(), model, coordinator).stream()
-                                    .anyMatch(each -> each.card().ready())
+                                    .anyMatch(each -> each.card().accepting())
                             && silentSince.containsKey(coordinator.id())) {
                         request.abandon();
                     }
@@ -205,7 +216,12 @@ public final class Doors {
                 .map(body -> read(coordinator, body))
                 .onFailure(failure -> {
                     LOG.debug("the door of {} is shut: {}", coordinator, failure.getMessage());
-                    silentSince.put(coordinator.id(), System.nanoTime());
+                    if (silentSince.put(coordinator.id(), System.nanoTime()) == null
+                            && known.stream()
+                                    .anyMatch(each -> each.card().accepting()
+                                            && each.coordinator().id().equals(coordinator.id()))) {
+                        takeOverUntilNanos = System.nanoTime() + TAKE_OVER.toNanos();
+                    }
                 });
     }
 

@@ -8,13 +8,17 @@ import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A model of the cluster. Another coordinator's card lacks the chat template; an older one's has only zeros and empty texts. */
-public record ModelCard(String name, boolean ready, Local.ModelFacts facts) {
+/**
+ * A model of the cluster. Another coordinator's card lacks the chat template; an older one's has only zeros and empty texts.
+ *
+ * @param accepting whether requests are taken: it is ready, or they wait for a failover
+ */
+public record ModelCard(String name, boolean ready, boolean accepting, Local.ModelFacts facts) {
     /** Null while the coordinator has not found its model. */
     static @Nullable ModelCard of(Local.SwarmState state) {
         return state.model() == null || state.facts() == null
                 ? null
-                : new ModelCard(state.model(), state.ready(), state.facts());
+                : new ModelCard(state.model(), state.ready(), state.ready() || state.accepting(), state.facts());
     }
 
     /** Reads what {@link #toJson} wrote. */
@@ -23,6 +27,7 @@ public record ModelCard(String name, boolean ready, Local.ModelFacts facts) {
         return new ModelCard(
                 entry.path("id").asString(""),
                 entry.path("ready").asBoolean(false),
+                entry.path("ready").asBoolean(false) || entry.path("accepting").asBoolean(false),
                 new Local.ModelFacts(
                         meta.path("digest").asString(""),
                         meta.path("size").asLong(0),
@@ -48,6 +53,9 @@ public record ModelCard(String name, boolean ready, Local.ModelFacts facts) {
                 .put("created", 0)
                 .put("owned_by", "shoal")
                 .put("ready", ready);
+        if (accepting && !ready) {
+            entry.put("accepting", true);
+        }
         facts.capabilities().forEach(entry.putArray("capabilities")::add);
         if (sees()) {
             entry.putObject("architecture")

@@ -53,21 +53,25 @@ public final class ModelRouter {
                 .onFailure(request::fail);
     }
 
-    private Future<?> dispatch(RoutingContext request, ObjectNode body, ModelCard model, Route route) {
+    private Future<Boolean> dispatch(RoutingContext request, ObjectNode body, ModelCard model, Route route) {
         return swarm().compose(state -> {
             boolean isOwn = model.name().equals(state.model());
             if (isOwn && state.accepting()) {
-                return route.answer(request, body, model).mapEmpty();
+                return route.answer(request, body, model).map(true);
             }
             Future<@Nullable Contact> elsewhere =
                     isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.name());
             return elsewhere.compose(there -> there != null
                     ? forward(request, model.name(), there)
-                    : Future.failedFuture(ApiException.notReady(
-                            isOwn
-                                    ? state.trouble()
-                                    : "the model '" + model.name()
-                                            + "' is not ready; /health of its coordinator says why")));
+                    : !isForwarded(request)
+                                    && doors.expectsTakeOver()
+                                    && !request.response().closed()
+                            ? doors.pause().compose(_ -> dispatch(request, body, model, route))
+                            : Future.failedFuture(ApiException.notReady(
+                                    isOwn
+                                            ? state.trouble()
+                                            : "the model '" + model.name()
+                                                    + "' is not ready; /health of its coordinator says why")));
         });
     }
 
@@ -179,7 +183,11 @@ public final class ModelRouter {
                 .forEach(card -> all.merge(
                         card.name(),
                         card,
-                        (first, next) -> new ModelCard(first.name(), first.ready() || next.ready(), first.facts())));
+                        (first, next) -> new ModelCard(
+                                first.name(),
+                                first.ready() || next.ready(),
+                                first.accepting() || next.accepting(),
+                                first.facts())));
         return List.copyOf(all.values());
     }
 

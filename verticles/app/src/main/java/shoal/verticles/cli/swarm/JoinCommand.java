@@ -96,7 +96,9 @@ public final class JoinCommand implements Callable<Integer> {
     private SwarmBook membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
         SwarmBook before = SwarmBook.open(settings.store()).orElse(null);
         if (before == null) {
-            return Redemption.redeem(given == null ? ask(settings) : given, !noStandby, settings);
+            InvitationCode code = given == null ? ask(settings) : given;
+            System.out.println("asking the swarm's owner …");
+            return Redemption.redeem(code, !noStandby, settings);
         }
         String name = before.roster().charter().name();
         if (before.isOwner()) {
@@ -151,6 +153,7 @@ public final class JoinCommand implements Callable<Integer> {
             try {
                 machine.startAsMember(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
+                machine.onPipeline(() -> console.say("ready, and this machine coordinates"));
                 console.begin(machine.page());
                 if (!machine.run()) {
                     throw new IOException("the owner of \"" + name

@@ -81,6 +81,7 @@ final class MachineOptions {
             throw new ProfileException("up and join need api.enabled. Leave that key out.");
         }
         api.allowedOrigins();
+        checked.check();
         int free = freeApiPort(api);
         return new MachineSettings(checked.store(), checked.software(), checked.machineName(), reader -> {
             apply(reader);
