@@ -391,6 +391,9 @@ final class RouteSearch {
                 continue;
             }
             for (int last = 0; last < nodes; last++) {
+                if (visitsSitesOnce && !sites.mayGoOn(set, last, first)) {
+                    continue;
+                }
                 for (int done = firstEnd + 1; last != first && done < parts; done++) {
                     int state = state(set, last, done);
                     long busy = nanos[first][firstEnd] + nanos[first][parts] - nanos[first][done];

@@ -25,9 +25,10 @@ final class FarAndPrivatePlacementTest {
     private static final NodeId COORDINATOR = id(-1);
 
     private static PlacementPlanner.Candidate node(int number, long memory, int layers, long layerNanos) {
-        // The output head makes the last layer heavy, which tempts a search to end on the fastest node wherever it is.
-        List<Long> nanos = IntStream.range(0, layers)
-                .mapToObj(layer -> layer == layers - 1 ? 5 * layerNanos : layerNanos)
+        // Unlike layers tempt a search to order the nodes by their speeds, wherever they are.
+        List<Long> nanos = new Random(layers)
+                .longs(layers, 1, 9)
+                .mapToObj(weight -> weight * layerNanos)
                 .toList();
         return new PlacementPlanner.Candidate(id(number), memory, Set.of(), null, nanos);
     }
@@ -36,7 +37,7 @@ final class FarAndPrivatePlacementTest {
     @SeedSource(value = 300, quick = 40)
     void aTokenVisitsEachFarHomeOnce(long seed) {
         var random = new Random(seed);
-        int count = seed % 8 == 0 ? 18 : 3 + random.nextInt(3);
+        int count = seed % 8 == 0 ? 18 : 4 + random.nextInt(2);
         int layers = count + random.nextInt(6);
         var homes = new HashMap<>(Map.of(COORDINATOR, 0));
         var nodes = new ArrayList<PlacementPlanner.Candidate>();

@@ -52,7 +52,9 @@ class RunAheadSimTest {
         var dice = Simulation.of(seed).random("shape", 0);
         int stages = 1 + dice.nextInt(4);
         var world = new ServingWorld(seed, stages, ServingWorld.settings(1 + dice.nextInt(5), dice.nextInt(2) * 4));
-        world.draftModel(1 + dice.nextInt(4000));
+        if (seed % 6 != 0) { // Otherwise guesses come from a lookup.
+            world.draftModel(1 + dice.nextInt(4000));
+        }
         world.runsAhead = dice.nextInt(5) > 0;
         world.hasStrangers = dice.nextBoolean();
         world.rightGuesses = 0.6 + dice.nextDouble(0.4);

@@ -47,6 +47,9 @@ final class StageModel {
 
     private final Map<Long, Set<Integer>> snapshots = new HashMap<>();
 
+    /** What the ledger has called final of each session. A spare may have a copy of it. */
+    private final Map<Long, List<Long>> finals = new HashMap<>();
+
     /** What it was sent of the stage that it stands by for: inputs of each session. */
     Map<Long, List<Long>> shelf = Map.of();
 
@@ -131,6 +134,7 @@ final class StageModel {
             case Frame.Release release ->
                 ledger.release(release).forEach(session -> {
                     inputs.remove(session);
+                    finals.remove(session);
                     snapshots.remove(session);
                     opened.remove(session);
                     histories.remove(session);
@@ -207,6 +211,7 @@ final class StageModel {
             }
         }
         ledger.computed(head);
+        head.slices().forEach(this::checkFinals);
         var times = new ArrayList<>(before);
         times.add(micros);
         if (head.stage() < head.lastStage()) {
@@ -214,6 +219,24 @@ final class StageModel {
         } else {
             finish(head, out, times, toCoordinator);
         }
+    }
+
+    private void checkFinals(Slice slice) {
+        List<Long> own = inputs.get(slice.session());
+        List<Long> known = finals.computeIfAbsent(slice.session(), _ -> new ArrayList<>());
+        for (int position = slice.firstPosition(); position < Math.min(slice.end(), known.size()); position++) {
+            assertTrue(
+                    known.get(position).equals(own.get(position)) || isGuess(slice, position),
+                    "a final position was replaced");
+        }
+        known.addAll(own.subList(
+                Math.min(known.size(), ledger.confirmed(slice.session())), ledger.confirmed(slice.session())));
+    }
+
+    /** A sequence that is computed again from its start may guess at positions that were final before. */
+    private static boolean isGuess(Slice slice, int position) {
+        return slice.unverified() > 0
+                || position >= slice.end() - slice.drafted().size();
     }
 
     private boolean resumes(long session, int position) {
