@@ -69,6 +69,7 @@ class HouseTest {
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
         may("codec.dht", "codec.base", "codec.wire");
+        may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
         may("codec.relay", "codec.base");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
@@ -378,7 +379,8 @@ class HouseTest {
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.precision", "codec.base", "codec.gguf", "codec.wire", "verticles.config");
         may("bench.precision", "verticles.cli.files");
-        may("bench.scale", "bench.report", "codec.swarm.world");
+        may("bench.scale", "bench.report", "codec.base", "codec.dht.world", "codec.swarm.world", "codec.wire");
+        may("bench.scale", "verticles.bus", "verticles.dht", "verticles.identity", "verticles.quic");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.serving", "verticles.cli.files", "verticles.path", "codec.base");
         may("bench.race", "verticles.cli.files");

@@ -14,6 +14,7 @@ import shoal.bench.precision.PrecisionCommand;
 import shoal.bench.race.BandwidthCommand;
 import shoal.bench.race.EngineCommand;
 import shoal.bench.race.TransferCommand;
+import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.ServingCommand;
 import shoal.verticles.cli.Relaunch;
@@ -34,6 +35,7 @@ import shoal.verticles.config.Home;
             NatCommand.class,
             PrecisionCommand.class,
             SwarmCommand.class,
+            DhtCommand.class,
             ServingCommand.class
         })
 public final class Main implements Runnable {

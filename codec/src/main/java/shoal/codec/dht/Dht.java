@@ -40,11 +40,21 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     public static final int MAX_QUERIES = 1024;
 
+    /** So many contacts are worth keeping over a restart. */
+    public static final int MAX_REMEMBERED = 64;
+
     private static final long FIRST_REFRESH_NANOS = 30_000_000_000L;
     private static final long MAX_REFRESH_NANOS = 600_000_000_000L;
     private static final long EXPIRY_CHECK_NANOS = 60_000_000_000L;
-    private static final long RECOVERY_PAUSE_NANOS = 10_000_000_000L;
-    private static final int RECOVERY_ROUNDS = 6;
+    private static final long RECOVERY_PAUSE_NANOS = 1_000_000_000L;
+    private static final int RECOVERY_ROUNDS = 60;
+
+    /** A contact that was heard within this time is taken to be alive, and is not pinged. */
+    private static final long FRESH_NANOS = 600_000_000_000L;
+
+    /** Each contact costs a handshake, so a bucket is filled on purpose only this far. Ordinary traffic fills the rest. */
+    private static final int ENOUGH_IN_A_BUCKET = 8;
+
     private static final int MAX_LIFE_CHECKS = 64;
     private static final int MAX_RUNNING_ANNOUNCEMENTS = 8;
     private static final int MAX_HANDED_OVER = 256;
@@ -57,6 +67,14 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     public record Bootstrap(List<Endpoint> endpoints, boolean keepTrying) implements Input {
         public Bootstrap {
             endpoints = List.copyOf(endpoints);
+        }
+    }
+
+    /** Contacts of an earlier run, given before {@link Bootstrap}. They are asked beside the bootstrap endpoints, and any one will do. */
+    public record Remembered(List<Contact> contacts) implements Input {
+        public Remembered {
+            Bounds.requireRange("remembered contacts", contacts.size(), 0, MAX_REMEMBERED);
+            contacts = List.copyOf(contacts);
         }
     }
 
@@ -164,6 +182,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     private record Refresh(boolean first) implements Goal {}
 
+    /** Looks for contacts until the bucket has enough. */
+    private record Fill(int bucket) implements Goal {}
+
     private record Tell(Hash256 key) implements Goal {}
 
     private record NodeQuery(long queryId) implements Goal {}
@@ -202,6 +223,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private final Map<Long, Operation> queries = new HashMap<>();
     private final Set<Long> waitingQueries = new LinkedHashSet<>();
     private final Set<NodeId> checkedForLife = new HashSet<>();
+    private final Set<NodeId> askedToJoin = new HashSet<>();
     private final List<Effect> effects = new ArrayList<>();
 
     private List<Endpoint> ownEndpoints;
@@ -218,7 +240,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private long nextRequestId = 1;
     private long lastIssuedSeconds;
     private long epochSecondsAtZero;
-    private List<Contact> knownAtJump = List.of();
+    private List<Contact> remembered = List.of();
+    private final Set<Contact> silentSinceJump = new LinkedHashSet<>();
     private int recoveryRoundsLeft;
     private long recoveryNanos = Long.MAX_VALUE;
     private long nowNanos;
@@ -237,7 +260,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         this(self, ownEndpoints, epochSecondsAtZero, random, signer, SignedRecord::isAuthentic);
     }
 
-    Dht(
+    /** @param authentic checks a signature; a simulation passes a cheaper check than the real one */
+    public Dht(
             NodeId self,
             List<Endpoint> ownEndpoints,
             long epochSecondsAtZero,
@@ -258,6 +282,14 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         return table.size();
     }
 
+    /** The closest contacts that have answered, for {@link Remembered}. */
+    public List<Contact> contactsToRemember() {
+        return table.closest(self.hash(), Integer.MAX_VALUE).stream()
+                .filter(contact -> table.hasAnswered(contact.id()))
+                .limit(MAX_REMEMBERED)
+                .toList();
+    }
+
     public int recordCount() {
         return store.size();
     }
@@ -276,8 +308,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             }
             case Received(NodeId from, List<Endpoint> endpoints, long requestId, Frame request) -> {
                 effects.add(new Respond(requestId, answer(request, from)));
-                heardFrom(from, endpoints);
+                heardFrom(from, endpoints, request instanceof Frame.Ping);
             }
+            case Remembered(List<Contact> contacts) -> remembered = contacts;
             case Answered(long requestId, NodeId from, Frame response) -> answered(requestId, from, response);
             case Failed(long requestId) -> failed(requestId);
             case Announce(Hash256 key, byte[] payload) -> republisher.add(key, payload, now);
@@ -304,11 +337,16 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (!pending.isEmpty()) {
             deadline = Math.min(deadline, pending.firstEntry().getValue().deadlineNanos);
         }
-        for (Operation operation : operations) {
-            deadline = Math.min(deadline, operation.lookup.deadlineNanos());
-        }
         if (mayTell()) {
             deadline = Math.min(deadline, republisher.deadlineNanos());
+        }
+        return Math.min(deadline, lookupDeadlineNanos());
+    }
+
+    private long lookupDeadlineNanos() {
+        long deadline = Long.MAX_VALUE;
+        for (Operation operation : operations) {
+            deadline = Math.min(deadline, operation.lookup.deadlineNanos());
         }
         return deadline;
     }
@@ -327,20 +365,27 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private List<Contact> closestFor(Hash256 target, NodeId from) {
-        return table.closest(target, KBucket.K + 1).stream()
-                .filter(contact -> !contact.id().equals(from))
-                .limit(KBucket.K)
-                .toList();
+        List<Contact> closest = table.closest(target, KBucket.K + 1);
+        closest.removeIf(contact -> contact.id().equals(from));
+        return closest.subList(0, Math.min(KBucket.K, closest.size()));
     }
 
-    private void heardFrom(NodeId from, List<Endpoint> endpoints) {
+    /** At a full bucket a ping causes no ping. Else each would cause others in turn, and a large network would never fall quiet. */
+    private void heardFrom(NodeId from, List<Endpoint> endpoints, boolean byPing) {
         if (endpoints.isEmpty() || endpoints.size() > Contact.MAX_ENDPOINTS || from.equals(self)) {
             return;
         }
         var contact = new Contact(from, endpoints);
         Optional<Contact> oldest = table.seen(contact, false, nowNanos);
-        oldest.ifPresent(this::checkLife);
-        if (!table.hasAnswered(from) && (table.contains(from) || oldest.isPresent())) {
+        if (oldest.isEmpty() && !table.hasAnswered(from)) {
+            checkLife(contact);
+        } else if (!byPing) {
+            oldest.ifPresent(this::checkLifeIfStale);
+        }
+    }
+
+    private void checkLifeIfStale(Contact contact) {
+        if (table.seenNanos(contact.id()) < nowNanos - FRESH_NANOS || !table.hasAnswered(contact.id())) {
             checkLife(contact);
         }
     }
@@ -380,7 +425,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
         Contact contact = asked;
         switch (question.purpose) {
-            case Join() -> joinAnswered(contact, response);
+            case Join() -> joinAnswered(contact, response, question.contact != null);
             case LifeCheck() -> checkedForLife.remove(from);
             case Store(Telling telling) ->
                 stored(telling, response instanceof Frame.ProviderAdded(boolean kept) && kept);
@@ -402,7 +447,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     private void learnLiving(Contact contact) {
         boolean isNew = !table.hasAnswered(contact.id());
-        table.seen(contact, true, nowNanos).ifPresent(this::checkLife);
+        table.seen(contact, true, nowNanos).ifPresent(this::checkLifeIfStale);
         if (isNew && table.hasAnswered(contact.id())) {
             handOver(contact);
         }
@@ -421,7 +466,12 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             table.failed(contact.id());
         }
         switch (question.purpose) {
-            case Join() -> joinFailed();
+            case Join() -> {
+                if (contact != null) {
+                    askedToJoin.remove(contact.id());
+                }
+                joinFailed();
+            }
             case LifeCheck() -> {
                 if (contact != null) {
                     checkedForLife.remove(contact.id());
@@ -445,6 +495,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private void advance(Operation operation, Lookup.Input input) {
+        if (operation.goal instanceof Fill(int bucket) && table.bucketSize(bucket) >= ENOUGH_IN_A_BUCKET) {
+            operations.remove(operation);
+        }
         if (!operations.contains(operation)) {
             return;
         }
@@ -471,6 +524,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                     joined();
                 }
             }
+            case Fill _ -> {}
             case Tell(Hash256 key) -> tell(key, closest);
             case NodeQuery(long queryId) -> {
                 queries.remove(queryId);
@@ -552,7 +606,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private void announceDue() {
-        if (!mayTell()) {
+        if (republisher.deadlineNanos() > nowNanos || !mayTell()) {
             return;
         }
         int places = MAX_RUNNING_ANNOUNCEMENTS - republisher.runningCount();
@@ -675,6 +729,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         retryNanos = Long.MAX_VALUE;
         if (bootstrapEndpoints.isEmpty()) {
             joined();
+            remembered.forEach(this::askToJoin);
             return;
         }
         joining = Joining.TRYING;
@@ -683,6 +738,18 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         for (Endpoint endpoint : bootstrapEndpoints) {
             askEndpoint(endpoint);
         }
+        for (Contact contact : remembered) {
+            openTries += askToJoin(contact) ? 1 : 0;
+        }
+    }
+
+    /** Returns false if the question is under way already. */
+    private boolean askToJoin(Contact contact) {
+        boolean isAsked = !contact.id().equals(self) && askedToJoin.add(contact.id());
+        if (isAsked) {
+            ask(contact, new Frame.FindNode(self.hash()), new Join());
+        }
+        return isAsked;
     }
 
     private void askEndpoint(Endpoint endpoint) {
@@ -691,14 +758,17 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         effects.add(new AskEndpoint(id, endpoint, new Frame.FindNode(self.hash())));
     }
 
-    private void joinAnswered(Contact contact, Frame response) {
+    /** @param isFoundAgain a contact from before a restart or a sleep answers, through which this node joins anew */
+    private void joinAnswered(Contact contact, Frame response, boolean isFoundAgain) {
+        askedToJoin.remove(contact.id());
+        silentSinceJump.removeIf(silent -> silent.id().equals(contact.id()));
         openTries = Math.max(0, openTries - 1);
         if (!(response instanceof Frame.Nodes(List<Contact> contacts))) {
             openTries++;
             joinFailed();
             return;
         }
-        if (joining != Joining.TRYING && joining != Joining.GIVEN_UP && joining != Joining.PAUSING) {
+        if (joining == Joining.LOOKING || joining == Joining.JOINED && !isFoundAgain) {
             return;
         }
         if (contact.id().equals(self) && bootstrapEndpoints.size() > 1 && openTries > 0) {
@@ -709,6 +779,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         Operation operation = start(self.hash(), new Refresh(true));
         for (Contact hint : contacts) {
             operation.lookup.suggest(hint);
+            // The lookup will ask all of a small network, three at a time. This makes their connections side by side.
+            if (contacts.size() < KBucket.K && !hint.id().equals(self) && !table.hasAnswered(hint.id())) {
+                checkLife(hint);
+            }
         }
         advance(operation, new Lookup.Start());
     }
@@ -745,14 +819,19 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         startWaitingQueries();
     }
 
-    /** Looks up a random id in each bucket up to our nearest neighbour's (paper, section 2.3, last paragraph). */
+    /**
+     * Looks up a random id in each bucket that has few contacts (paper, section 2.3, last paragraph). The buckets beyond that of the K-th
+     * closest contact are left out: the lookup of our own id meets all their nodes, and in a small network it meets everybody.
+     */
     private void refreshBuckets() {
-        int deepest = Math.min(table.deepestBucket(), 32);
+        List<Contact> closest = table.closest(self.hash(), KBucket.K);
+        int deepest = closest.size() < KBucket.K
+                ? -1
+                : Math.min(table.bucketIndex(closest.getLast().id().hash()), 32);
         for (int bucket = 0; bucket <= deepest; bucket++) {
-            if (table.bucketSize(bucket) < KBucket.K && table.size() < KBucket.K && bucket > 0) {
-                break; // a small network: one lookup meets everybody
+            if (table.bucketSize(bucket) < ENOUGH_IN_A_BUCKET) {
+                advance(start(table.randomIn(bucket, random), new Fill(bucket)), new Lookup.Start());
             }
-            advance(start(table.randomIn(bucket, random), new Refresh(false)), new Lookup.Start());
         }
     }
 
@@ -769,7 +848,12 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private void clockJumped(long secondsAtZero) {
         epochSecondsAtZero = secondsAtZero;
         store.expire(nowSeconds());
-        knownAtJump = table.closest(self.hash(), KBucket.K);
+        republisher.allDue(nowNanos);
+        silentSinceJump.clear();
+        silentSinceJump.addAll(table.closest(self.hash(), KBucket.K));
+        if (joining == Joining.JOINED) {
+            askForgottenBootstraps();
+        }
         recoveryRoundsLeft = RECOVERY_ROUNDS;
         recover();
     }
@@ -779,12 +863,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
      * network does, and loses the contacts that it asks until then.
      */
     private void recover() {
-        recoveryNanos = --recoveryRoundsLeft > 0 ? nowNanos + RECOVERY_PAUSE_NANOS : Long.MAX_VALUE;
-        knownAtJump.forEach(this::checkLife);
-        if (joining == Joining.JOINED) {
-            askForgottenBootstraps();
-        }
-        republisher.allDue(nowNanos);
+        boolean goesOn = --recoveryRoundsLeft > 0 && !silentSinceJump.isEmpty();
+        recoveryNanos = goesOn ? nowNanos + RECOVERY_PAUSE_NANOS : Long.MAX_VALUE;
+        silentSinceJump.forEach(this::askToJoin);
     }
 
     private void refresh() {
@@ -798,7 +879,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             return;
         }
         askForgottenBootstraps();
-        table.staleSince(nowNanos - refreshPauseNanos).forEach(this::checkLife);
+        if (table.size() == 0) {
+            remembered.forEach(this::askToJoin);
+        }
+        table.staleSince(nowNanos - FRESH_NANOS).forEach(this::checkLife);
         advance(start(self.hash(), new Refresh(false)), new Lookup.Start());
         refreshBuckets();
     }
@@ -819,9 +903,11 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             refreshNanos = Long.MAX_VALUE;
             refresh();
         }
-        for (Operation operation : List.copyOf(operations)) {
-            if (operation.lookup.deadlineNanos() <= nowNanos) {
-                advance(operation, new Lookup.Tick());
+        if (lookupDeadlineNanos() <= nowNanos) {
+            for (Operation operation : List.copyOf(operations)) {
+                if (operation.lookup.deadlineNanos() <= nowNanos) {
+                    advance(operation, new Lookup.Tick());
+                }
             }
         }
         if (expiryNanos <= nowNanos) {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
@@ -18,12 +19,16 @@ final class KBucket {
     static final int MAX_FAILURES = 3;
 
     private static final class Entry {
+        /** The first bytes of the id, which tell most ids apart without a look at the id itself. */
+        final long head;
+
         Contact contact;
         long seenNanos;
         boolean answered;
         int failures;
 
         Entry(Contact contact, long seenNanos, boolean answered) {
+            head = head(contact.id().hash());
             this.contact = contact;
             this.seenNanos = seenNanos;
             this.answered = answered;
@@ -116,6 +121,29 @@ final class KBucket {
         return entries.stream().map(entry -> entry.contact).toList();
     }
 
+    Contact contact(int index) {
+        return entries.get(index).contact;
+    }
+
+    long head(int index) {
+        return entries.get(index).head;
+    }
+
+    /** The first six bytes as a number, which leaves room for an index below them. */
+    static long head(Hash256 id) {
+        long head = 0;
+        for (int i = 0; i < 6; i++) {
+            head = head << 8 | id.byteAt(i);
+        }
+        return head;
+    }
+
+    /** When a contact was last heard; {@link Long#MIN_VALUE} if it is not here. */
+    long seenNanos(NodeId id) {
+        int index = indexOf(entries, id);
+        return index < 0 ? Long.MIN_VALUE : entries.get(index).seenNanos;
+    }
+
     /** Those not heard since a time. */
     List<Contact> staleSince(long nanos) {
         return entries.stream()
@@ -125,8 +153,9 @@ final class KBucket {
     }
 
     private static int indexOf(List<Entry> list, NodeId id) {
+        long head = head(id.hash());
         for (int i = 0; i < list.size(); i++) {
-            if (list.get(i).contact.id().equals(id)) {
+            if (list.get(i).head == head && list.get(i).contact.id().equals(id)) {
                 return i;
             }
         }

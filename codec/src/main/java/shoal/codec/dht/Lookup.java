@@ -1,11 +1,8 @@
 package shoal.codec.dht;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Machine;
@@ -14,12 +11,21 @@ import shoal.codec.base.NodeId;
 /**
  * One iterative lookup (paper, section 2.3): asks the closest candidates, {@link #ALPHA} at a time, until the {@link KBucket#K}
  * closest that live have answered. Ends after {@link #MAX_ASKED} questions at the latest, whatever others say.
+ *
+ * <p>That rule alone lets one liar end a lookup: it names K accomplices near the target, and they crowd out what honest nodes named.
+ * So the lookup also follows <em>leads</em>, however far they are: the closest contacts of the own table, and the closest that each
+ * answer names. An honest chain of referrals then ends only where all leads of its nodes are liars.
  */
 final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     static final int ALPHA = 3;
 
     /** Who is silent this long no longer holds up the others; its answer still counts while the lookup goes on. */
     static final long PATIENCE_NANOS = 1_000_000_000L;
+
+    /** So many contacts of the own table are leads, and so many of each answer. */
+    static final int OWN_LEADS = 6;
+
+    static final int NAMED_LEADS = 3;
 
     static final int MAX_ASKED = 256;
     static final int MAX_CANDIDATES = 1024;
@@ -29,6 +35,9 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
 
     /** So many of those are tried in one lookup: liars cost seconds, not minutes. */
     static final int MAX_DOUBTFUL_ASKED = 2 * KBucket.K;
+
+    /** The same bound once K nodes have answered, so that the lookup has a result without them. */
+    static final int MAX_DOUBTFUL_ASKED_AFTER_K = ALPHA;
 
     sealed interface Input {}
 
@@ -59,12 +68,14 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     private static final class Candidate {
         Contact contact;
 
-        @Nullable NodeId introducer;
+        /** The standing of the node that named it. Each contact of our own table has one to itself, so they are never doubted together. */
+        Standing introducer;
 
         State state = State.NEW;
+        boolean isLead;
         long askedNanos;
 
-        Candidate(Contact contact, @Nullable NodeId introducer) {
+        Candidate(Contact contact, Standing introducer) {
             this.contact = contact;
             this.introducer = introducer;
         }
@@ -82,8 +93,14 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     private final Hash256 target;
     private final NodeId self;
     private final TreeMap<Hash256, Candidate> byDistance = new TreeMap<>();
-    private final Map<NodeId, Standing> standings = new HashMap<>();
+
+    private final TreeMap<Hash256, Candidate> unaskedLeads = new TreeMap<>();
+
+    /** The candidates in state ASKED, oldest first. */
+    private final List<Candidate> inFlight = new ArrayList<>();
+
     private int asked;
+    private int answered;
     private int doubtfulAsked;
     private boolean done;
 
@@ -92,13 +109,13 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
         this.target = target;
         this.self = self;
         for (Contact contact : known) {
-            learn(contact, null);
+            learn(contact, new Standing());
         }
     }
 
     /** One more candidate, by hearsay; before the start. */
     void suggest(Contact contact) {
-        learn(contact, null);
+        learn(contact, new Standing());
     }
 
     Hash256 target() {
@@ -115,53 +132,45 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
             return List.of();
         }
         switch (input) {
-            case Start() -> {}
+            case Start() -> byDistance.keySet().stream().limit(OWN_LEADS).forEach(this::follow);
             case Answered(NodeId from, List<Contact> closer) -> {
                 Candidate candidate = byDistance.get(from.hash().xor(target));
                 if (candidate != null && candidate.state != State.ANSWERED) {
                     candidate.state = State.ANSWERED;
-                    standingOf(candidate).living++;
-                    for (Contact contact : closer.subList(0, Math.min(KBucket.K, closer.size()))) {
-                        learn(contact, from);
-                    }
+                    answered++;
+                    inFlight.remove(candidate);
+                    candidate.introducer.living++;
+                    learnFrom(from.hash().xor(target), closer.subList(0, Math.min(KBucket.K, closer.size())));
                 }
             }
             case Failed(NodeId from) -> {
                 Candidate candidate = byDistance.get(from.hash().xor(target));
                 if (candidate != null && (candidate.state == State.ASKED || candidate.state == State.SLOW)) {
-                    if (candidate.state == State.ASKED) {
-                        standingOf(candidate).dead++;
+                    if (inFlight.remove(candidate)) {
+                        candidate.introducer.dead++;
                     }
                     candidate.state = State.FAILED;
                 }
             }
             case Tick() -> {}
         }
-        for (Candidate candidate : byDistance.values()) {
-            if (candidate.state == State.ASKED && nowNanos - candidate.askedNanos >= PATIENCE_NANOS) {
-                candidate.state = State.SLOW;
-                standingOf(candidate).dead++;
-            }
+        while (deadlineNanos() <= nowNanos) {
+            Candidate silent = inFlight.removeFirst();
+            silent.state = State.SLOW;
+            silent.introducer.dead++;
         }
         return nextQuestions(nowNanos);
     }
 
     @Override
     public long deadlineNanos() {
-        long deadline = Long.MAX_VALUE;
-        if (!done) {
-            for (Candidate candidate : byDistance.values()) {
-                if (candidate.state == State.ASKED) {
-                    deadline = Math.min(deadline, candidate.askedNanos + PATIENCE_NANOS);
-                }
-            }
-        }
-        return deadline;
+        return done || inFlight.isEmpty() ? Long.MAX_VALUE : inFlight.getFirst().askedNanos + PATIENCE_NANOS;
     }
 
     private List<Effect> nextQuestions(long nowNanos) {
         var effects = new ArrayList<Effect>();
-        if (!choose(false, nowNanos, effects) && !choose(true, nowNanos, effects)) {
+        boolean leadsAreOpen = followLeads(nowNanos, effects);
+        if (!choose(false, nowNanos, effects) && !leadsAreOpen && !choose(true, nowNanos, effects)) {
             done = true;
             effects.add(new Done(byDistance.values().stream()
                     .filter(candidate -> candidate.state == State.ANSWERED)
@@ -179,10 +188,7 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
      * @return whether an answer is still to come
      */
     private boolean choose(boolean doubtful, long nowNanos, List<Effect> effects) {
-        int inFlight = 0;
-        for (Candidate candidate : byDistance.values()) {
-            inFlight += candidate.state == State.ASKED ? 1 : 0;
-        }
+        int doubtfulAllowed = answered < KBucket.K ? MAX_DOUBTFUL_ASKED : MAX_DOUBTFUL_ASKED_AFTER_K;
         int ahead = 0;
         boolean waiting = false;
         for (Candidate candidate : byDistance.values()) {
@@ -196,17 +202,13 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
                     waiting = true;
                 }
                 case NEW -> {
-                    boolean doubted = standingOf(candidate).isDoubtful();
-                    if (asked < MAX_ASKED && (!doubted || doubtful && doubtfulAsked < MAX_DOUBTFUL_ASKED)) {
+                    boolean doubted = candidate.introducer.isDoubtful();
+                    if (asked < MAX_ASKED && (!doubted || doubtful && doubtfulAsked < doubtfulAllowed)) {
                         ahead++;
                         waiting = true;
-                        if (inFlight < ALPHA) {
-                            inFlight++;
-                            asked++;
+                        if (inFlight.size() < ALPHA) {
                             doubtfulAsked += doubted ? 1 : 0;
-                            candidate.state = State.ASKED;
-                            candidate.askedNanos = nowNanos;
-                            effects.add(new Ask(candidate.contact));
+                            ask(candidate, nowNanos, effects);
                         }
                     }
                 }
@@ -216,38 +218,73 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
         return waiting;
     }
 
-    private void learn(Contact contact, @Nullable NodeId introducer) {
-        if (contact.id().equals(self)) {
-            return;
-        }
-        Hash256 distance = contact.id().hash().xor(target);
-        Candidate known = byDistance.get(distance);
-        if (known != null) {
-            if (known.state == State.NEW && standingOf(known).isDoubtful()) {
-                known.introducer = introducer;
-                known.contact = contact;
+    /** Asks the closest leads, and returns whether the answer of one is still to come. */
+    private boolean followLeads(long nowNanos, List<Effect> effects) {
+        while (inFlight.size() < ALPHA && asked < MAX_ASKED && !unaskedLeads.isEmpty()) {
+            Candidate lead = unaskedLeads.pollFirstEntry().getValue();
+            if (lead.state == State.NEW && !lead.introducer.isDoubtful()) {
+                ask(lead, nowNanos, effects);
             }
-            return;
         }
-        byDistance.put(distance, new Candidate(contact, introducer));
+        return asked < MAX_ASKED && !unaskedLeads.isEmpty() || inFlight.stream().anyMatch(each -> each.isLead);
+    }
+
+    private void ask(Candidate candidate, long nowNanos, List<Effect> effects) {
+        asked++;
+        candidate.state = State.ASKED;
+        candidate.askedNanos = nowNanos;
+        inFlight.add(candidate);
+        effects.add(new Ask(candidate.contact));
+    }
+
+    /** A lead must be closer than the node that names it, so that every chain of leads ends. */
+    private void learnFrom(Hash256 introducerDistance, List<Contact> named) {
+        var standing = new Standing();
+        var closer = new ArrayList<Hash256>(named.size());
+        for (Contact contact : named) {
+            Hash256 distance = learn(contact, standing);
+            if (distance.compareTo(introducerDistance) < 0) {
+                closer.add(distance);
+            }
+        }
+        closer.sort(null);
+        closer.subList(0, Math.min(NAMED_LEADS, closer.size())).forEach(this::follow);
+    }
+
+    private void follow(Hash256 distance) {
+        Candidate candidate = byDistance.get(distance);
+        if (candidate != null) {
+            candidate.isLead = true;
+            if (candidate.state == State.NEW) {
+                unaskedLeads.put(distance, candidate);
+            }
+        }
+    }
+
+    /** Returns the contact's distance from the target. */
+    private Hash256 learn(Contact contact, Standing introducer) {
+        Hash256 distance = contact.id().hash().xor(target);
+        if (contact.id().equals(self)) {
+            return distance;
+        }
+        Candidate known = byDistance.putIfAbsent(distance, new Candidate(contact, introducer));
+        if (known != null && known.state == State.NEW && known.introducer.isDoubtful()) {
+            known.introducer = introducer;
+            known.contact = contact;
+        }
         if (byDistance.size() > MAX_CANDIDATES) {
             dropFarthestNew();
         }
+        return distance;
     }
 
     private void dropFarthestNew() {
         for (var entry : byDistance.descendingMap().entrySet()) {
             if (entry.getValue().state != State.ASKED && entry.getValue().state != State.ANSWERED) {
+                unaskedLeads.remove(entry.getKey());
                 byDistance.remove(entry.getKey());
                 return;
             }
         }
-    }
-
-    /** Of who named the candidate; those from our own table stand apart and are never doubted together. */
-    private Standing standingOf(Candidate candidate) {
-        return candidate.introducer == null
-                ? new Standing()
-                : standings.computeIfAbsent(candidate.introducer, _ -> new Standing());
     }
 }

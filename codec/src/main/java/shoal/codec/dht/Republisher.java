@@ -86,14 +86,18 @@ final class Republisher {
     }
 
     int runningCount() {
-        return (int) entries.values().stream().filter(entry -> entry.running).count();
+        int count = 0;
+        for (Entry entry : entries.values()) {
+            count += entry.running ? 1 : 0;
+        }
+        return count;
     }
 
     long deadlineNanos() {
-        return entries.values().stream()
-                .filter(entry -> !entry.running)
-                .mapToLong(entry -> entry.dueNanos)
-                .min()
-                .orElse(Long.MAX_VALUE);
+        long deadline = Long.MAX_VALUE;
+        for (Entry entry : entries.values()) {
+            deadline = entry.running ? deadline : Math.min(deadline, entry.dueNanos);
+        }
+        return deadline;
     }
 }

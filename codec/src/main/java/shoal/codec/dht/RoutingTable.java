@@ -1,6 +1,7 @@
 package shoal.codec.dht;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -11,16 +12,16 @@ import shoal.codec.base.NodeId;
 
 /** All contacts, in one bucket for each number of leading bits shared with our own id (paper, section 2.2). */
 final class RoutingTable {
-    private static final int BITS = 8 * Hash256.SIZE_BYTES;
+
+    /** These bits number any place in 256 buckets of 20. */
+    private static final int PLACE_BITS = 13;
 
     private final NodeId self;
-    private final KBucket[] buckets = new KBucket[BITS];
+    /** It grows to the deepest bucket that was needed, which is about log2 of the network's size. */
+    private final List<KBucket> buckets = new ArrayList<>();
 
     RoutingTable(NodeId self) {
         this.self = self;
-        for (int i = 0; i < BITS; i++) {
-            buckets[i] = new KBucket();
-        }
     }
 
     /** As {@link KBucket#seen}; our own id is passed over. */
@@ -44,31 +45,42 @@ final class RoutingTable {
         return !id.equals(self) && bucketOf(id).hasAnswered(id);
     }
 
-    /** At most count contacts, closest to the target first. */
+    /** A new list of at most count contacts, closest to the target first. */
     List<Contact> closest(Hash256 target, int count) {
-        var found = new ArrayList<Contact>();
-        int own = self.hash()
-                .xor(target)
-                .leadingZeroBits(); // the bucket that the target would fall into; BITS if it is our id
-        addClosest(found, own, Math.min(own + 1, BITS), target);
+        var found = new ArrayList<Contact>(2 * KBucket.K);
+        int own = Math.min(bucketIndex(target), buckets.size());
+        addClosest(found, own, Math.min(own + 1, buckets.size()), target);
         if (found.size() < count) { // all that share more bits with us differ from the target in that bucket's
-            addClosest(found, own + 1, BITS, target);
+            addClosest(found, own + 1, buckets.size(), target);
         }
         for (int bucket = own - 1; bucket >= 0 && found.size() < count; bucket--) {
             addClosest(found, bucket, bucket + 1, target);
         }
-        return List.copyOf(found.subList(0, Math.min(count, found.size())));
+        found.subList(Math.min(count, found.size()), found.size()).clear();
+        return found;
     }
 
-    /** Appends the contacts of some buckets, closest to the target first. */
+    /** Appends the contacts of some buckets, closest to the target first. Every answer needs it, so it sorts numbers, not objects. */
     private void addClosest(List<Contact> found, int fromBucket, int toBucket, Hash256 target) {
-        int before = found.size();
+        long targetHead = KBucket.head(target);
+        long[] keys = new long[Math.max(0, toBucket - fromBucket) * KBucket.K];
+        int count = 0;
         for (int bucket = fromBucket; bucket < toBucket; bucket++) {
-            if (buckets[bucket].size() > 0) {
-                found.addAll(buckets[bucket].contacts());
+            KBucket contacts = buckets.get(bucket);
+            for (int i = 0; i < contacts.size(); i++) {
+                keys[count++] = (contacts.head(i) ^ targetHead) << PLACE_BITS | (bucket * KBucket.K + i);
             }
         }
-        found.subList(before, found.size()).sort(byDistanceTo(target));
+        Arrays.sort(keys, 0, count);
+        boolean hasTies = false;
+        for (int i = 0; i < count; i++) {
+            int place = (int) keys[i] & (1 << PLACE_BITS) - 1;
+            found.add(buckets.get(place / KBucket.K).contact(place % KBucket.K));
+            hasTies |= i > 0 && keys[i] >> PLACE_BITS == keys[i - 1] >> PLACE_BITS;
+        }
+        if (hasTies) {
+            found.subList(found.size() - count, found.size()).sort(byDistanceTo(target));
+        }
     }
 
     int size() {
@@ -79,26 +91,27 @@ final class RoutingTable {
         return size;
     }
 
+    long seenNanos(NodeId id) {
+        return bucketOf(id).seenNanos(id);
+    }
+
+    /** Those not heard since a time, longest silent first. */
     List<Contact> staleSince(long nanos) {
         var stale = new ArrayList<Contact>();
         for (KBucket bucket : buckets) {
             stale.addAll(bucket.staleSince(nanos));
         }
+        stale.sort(Comparator.comparingLong(contact -> seenNanos(contact.id())));
         return stale;
     }
 
-    /** The bucket of our nearest contact; -1 where there is none. */
-    int deepestBucket() {
-        for (int i = BITS - 1; i >= 0; i--) {
-            if (buckets[i].size() > 0) {
-                return i;
-            }
-        }
-        return -1;
+    int bucketSize(int index) {
+        return index < buckets.size() ? buckets.get(index).size() : 0;
     }
 
-    int bucketSize(int index) {
-        return buckets[index].size();
+    /** The bucket that an id would fall into; 256 for our own. */
+    int bucketIndex(Hash256 id) {
+        return self.hash().xor(id).leadingZeroBits();
     }
 
     /** An id that would fall into the bucket. */
@@ -132,6 +145,10 @@ final class RoutingTable {
     }
 
     private KBucket bucketOf(NodeId id) {
-        return buckets[self.hash().xor(id.hash()).leadingZeroBits()];
+        int index = bucketIndex(id.hash());
+        while (buckets.size() <= index) {
+            buckets.add(new KBucket());
+        }
+        return buckets.get(index);
     }
 }

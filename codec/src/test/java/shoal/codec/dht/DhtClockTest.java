@@ -20,8 +20,8 @@ class DhtClockTest {
 
     /** Node 0 is the bootstrap, and so has none itself. */
     @ParameterizedTest
-    @CsvSource({"0, 0", "0, 35", "2, 0", "2, 35"})
-    void aNodeThatSleptIsBackWithinAMinute(int index, int secondsWithoutNetwork) {
+    @CsvSource({"0, 0", "0, 35", "2, 0", "2, 35", "2, 1", "2, 31", "2, 52"})
+    void aNodeThatSleptIsBackWithinSeconds(int index, int secondsWithoutNetwork) {
         nodes.forEach(node -> node.announce(key));
         world.simulation.runFor(Duration.ofMinutes(30));
         DhtWorld.Node sleeper = nodes.get(index);
@@ -31,7 +31,7 @@ class DhtClockTest {
         sleeper.machine.feed(new Dht.ClockJumped(DhtWorld.EPOCH + 3700));
         world.simulation.runFor(Duration.ofSeconds(secondsWithoutNetwork));
         world.network.heal();
-        assertAllFindAllAfter(Duration.ofSeconds(15));
+        assertAllFindAllAfter(Duration.ofSeconds(secondsWithoutNetwork == 0 ? 1 : 6));
     }
 
     @ParameterizedTest

@@ -266,6 +266,37 @@ class DhtSimTest {
         world.simulation.runUntil(stubborn::joined, Duration.ofSeconds(40));
     }
 
+    /** The bootstrap is dead, and so is the first contact that the node remembers. */
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void aRestartedNodeJoinsByTheContactsThatItRemembers(boolean namesTheBootstrap) {
+        var world = DhtWorld.of(1, 0);
+        List<DhtWorld.Node> nodes = world.swarm(6, Duration.ofSeconds(1));
+        world.simulation.runFor(Duration.ofSeconds(5));
+        List<Contact> remembered = nodes.get(3).dht.contactsToRemember();
+        assertEquals(5, remembered.size());
+        nodes.get(3).die();
+        nodes.getFirst().die();
+        nodes.stream()
+                .filter(node -> node.id.equals(remembered.getFirst().id()))
+                .forEach(DhtWorld.Node::die);
+        Hash256 key = world.hash("key", 0);
+        DhtWorld.Node again = world.node(nodes.get(3).id.hash(), null);
+        again.machine.feed(new Dht.Remembered(remembered));
+        again.bootstrap(namesTheBootstrap ? new DhtWorld.Node[] {nodes.getFirst()} : new DhtWorld.Node[0])
+                .announce(key);
+        world.simulation.runFor(Duration.ofSeconds(4));
+        assertTrue(again.joined());
+        DhtWorld.Node other = nodes.stream()
+                .filter(node -> !node.machine.stopped())
+                .findFirst()
+                .orElseThrow();
+        again.die();
+        long query = other.find(key);
+        world.await(other, query);
+        assertEquals(Set.of(again.id), other.found(query));
+    }
+
     /** Another node answers at the address: that contact has failed, and no answer of it counts. */
     @Test
     void whoAnswersInAnothersPlaceIsNotBelieved() {

@@ -146,6 +146,27 @@ class LookupTest {
         assertEquals(List.of(only, named.get(4), named.get(5)), found);
     }
 
+    /** The closest contact names twenty accomplices, who are closer than all that the honest one knows. */
+    @Test
+    void aLiarsAccomplicesDoNotCrowdOutAnHonestChain() {
+        Contact liar = RoutingTableTest.contact(5000);
+        Contact honest = RoutingTableTest.contact(6000);
+        Contact next = RoutingTableTest.contact(4000);
+        Contact holder = RoutingTableTest.contact(1);
+        var accomplices = new ArrayList<Contact>();
+        for (int i = 0; i < KBucket.K; i++) {
+            accomplices.add(RoutingTableTest.contact(100 + i));
+        }
+        Map<Contact, List<Contact>> truths = Map.of(honest, List.of(next), next, List.of(holder), holder, List.of());
+        var lookup = new Lookup(Hash256.ZERO, SELF, List.of(liar, honest));
+        var effects = new ArrayDeque<>(lookup.handle(new Lookup.Start(), 0));
+        while (effects.peek() instanceof Lookup.Ask(Contact asked)) {
+            effects.remove();
+            effects.addAll(lookup.handle(new Lookup.Answered(asked.id(), truths.getOrDefault(asked, accomplices)), 1));
+        }
+        assertEquals(holder, ((Lookup.Done) effects.remove()).closest().getFirst());
+    }
+
     /** Everybody answers and names twenty new nodes, each closer than all before: an endless retreat. */
     @Test
     void anEndlessRetreatEnds() {

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.time.Duration;
@@ -9,6 +11,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
@@ -34,11 +37,16 @@ final class Bootstrap {
     /**
      * Blocks until a bootstrap has said welcome.
      *
+     * @param saved contacts of an earlier run, which are greeted when no bootstrap answers
      * @return what it said; without bus members, it takes commands by QUIC alone
      * @throws IllegalStateException with cause and remedy when time is up or this machine is refused
      */
     static Frame.Welcome awaitWelcome(
-            List<Endpoint> bootstrap, Duration patience, Identity identity, QuicEndpoint.Settings settings)
+            List<Endpoint> bootstrap,
+            List<Contact> saved,
+            Duration patience,
+            Identity identity,
+            QuicEndpoint.Settings settings)
             throws InterruptedException {
         long deadline = System.nanoTime() + patience.toNanos();
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
@@ -52,7 +60,7 @@ final class Bootstrap {
                     try {
                         PeerConnection peer = await(endpoint.connect(target));
                         Frame.Welcome welcome = peer.welcome();
-                        if (welcome != null && (!welcome.busMembers().isEmpty() || peer.has(Feature.COMMANDS))) {
+                        if (welcome != null && isInCluster(peer, welcome)) {
                             await(endpoint.close());
                             return welcome;
                         }
@@ -65,6 +73,16 @@ final class Bootstrap {
                         reasons.add(String.valueOf(refused.getMessage()));
                     }
                 }
+                if (!saved.isEmpty()) {
+                    try {
+                        Frame.Welcome welcome = await(greetAny(endpoint, saved));
+                        LOG.info("joins by a saved contact, without a bootstrap");
+                        await(endpoint.close());
+                        return welcome;
+                    } catch (PeerRefusedException none) {
+                        reasons.add("None of the " + saved.size() + " saved contacts answers.");
+                    }
+                }
                 long left = deadline - System.nanoTime();
                 if (left <= 0) {
                     throw new IllegalStateException("no bootstrap answered within " + patience.toSeconds() + " s: "
@@ -74,7 +92,7 @@ final class Bootstrap {
                     LOG.info(
                             "waiting up to {} s for {}: {}",
                             patience.toSeconds(),
-                            bootstrap,
+                            bootstrap.isEmpty() ? "a saved contact" : bootstrap,
                             String.join(" ", reasons));
                     saidSo = true;
                 }
@@ -84,6 +102,27 @@ final class Bootstrap {
         } finally {
             vertx.close();
         }
+    }
+
+    private static boolean isInCluster(PeerConnection peer, Frame.Welcome welcome) {
+        return !welcome.busMembers().isEmpty() || peer.has(Feature.COMMANDS);
+    }
+
+    /** Greets all side by side. A refusal is not final here, since that machine may belong to another swarm by now. */
+    private static Future<Frame.Welcome> greetAny(QuicEndpoint endpoint, List<Contact> saved) {
+        Promise<Frame.Welcome> first = Promise.promise();
+        List<Future<Void>> greetings = saved.stream()
+                .map(contact -> endpoint.connect(contact).compose(peer -> {
+                    Frame.Welcome welcome = peer.welcome();
+                    if (welcome == null || !isInCluster(peer, welcome)) {
+                        return peer.close();
+                    }
+                    first.tryComplete(welcome);
+                    return Future.<Void>succeededFuture();
+                }))
+                .toList();
+        Future.join(greetings).onComplete(_ -> first.tryFail(new PeerRefusedException(ErrorCode.LOST, "none answers")));
+        return first.future();
     }
 
     private static QuicEndpoint.Settings withoutListening(QuicEndpoint.Settings settings) {
@@ -97,7 +136,7 @@ final class Bootstrap {
                 settings.protocol());
     }
 
-    private static <T> T await(io.vertx.core.Future<T> future) {
+    private static <T> T await(Future<T> future) {
         try {
             return future.toCompletionStage()
                     .toCompletableFuture()

@@ -37,6 +37,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.dht.SavedTable;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageHost;
@@ -189,7 +190,10 @@ public final class RoleProcess {
 
     private void start() throws IOException, InterruptedException {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
-        if (bootstrap.isEmpty() && role != Role.RENDEZVOUS) {
+        SavedTable table = SavedTable.read(
+                profile.store().directoryPath(), profile.cluster().name(), bootstrap);
+        boolean isFirst = bootstrap.isEmpty() && role == Role.RENDEZVOUS;
+        if (bootstrap.isEmpty() && !isFirst && table.contacts().isEmpty()) {
             throw new ProfileException(
                     "a " + role.text() + " needs an address to know first. Pass --bootstrap HOST:PORT.");
         }
@@ -208,14 +212,14 @@ public final class RoleProcess {
             loadPinnedShard(opened, host);
         }
         // A member knows its swarm already, and must start while the owner's machine is off.
-        Frame.Welcome welcome =
-                bootstrap.isEmpty() || book != null && !profile.cluster().eventBus()
-                        ? null
-                        : Bootstrap.awaitWelcome(
-                                bootstrap,
-                                Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
-                                identity,
-                                settings(identity, secret, List.of()));
+        Frame.Welcome welcome = isFirst || book != null && !profile.cluster().eventBus()
+                ? null
+                : Bootstrap.awaitWelcome(
+                        bootstrap,
+                        table.contacts(),
+                        Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
+                        identity,
+                        settings(identity, secret, List.of()));
         Running now = connect(identity, secret, addresses, welcome);
         QuicEndpoint quic = now.peers();
         CommandBus bus = now.bus();
@@ -236,7 +240,7 @@ public final class RoleProcess {
             end.countDown();
         });
         beforeVerticles.accept(bus);
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book);
+        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table);
         verticles.all(aroundComputing.apply(quic)).forEach(now::deploy);
         ApiVerticle server = verticles.api();
         if (server != null) {

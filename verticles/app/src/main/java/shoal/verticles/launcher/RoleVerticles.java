@@ -21,6 +21,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.coordinator.CoordinatorVerticle;
 import shoal.verticles.dht.DhtVerticle;
+import shoal.verticles.dht.SavedTable;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
@@ -49,7 +50,8 @@ record RoleVerticles(
         CommandBus bus,
         ShardStore files,
         @Nullable StageHost stages,
-        @Nullable SwarmBook book) {
+        @Nullable SwarmBook book,
+        SavedTable table) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
@@ -58,12 +60,13 @@ record RoleVerticles(
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
         all.add(new DhtVerticle(
-                quic,
-                bus,
-                bootstrap,
-                profile.cluster().name(),
-                role,
-                book == null ? InstantSource.system() : book.clock()));
+                        quic,
+                        bus,
+                        bootstrap,
+                        profile.cluster().name(),
+                        role,
+                        book == null ? InstantSource.system() : book.clock())
+                .remembering(table));
         if (role != Role.COORDINATOR) {
             all.add(new PieceServerVerticle(quic, files, bus, profile));
         }

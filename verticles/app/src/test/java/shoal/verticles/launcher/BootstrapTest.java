@@ -30,7 +30,7 @@ class BootstrapTest {
         List<Endpoint> members = List.of(new Endpoint("127.0.0.1", 5701));
         rendezvous.onPeer(_ -> rendezvous.tellBusMembers(() -> members));
         var welcome = Bootstrap.awaitWelcome(
-                List.of(rendezvous.bound()), Duration.ofSeconds(20), Identity.create(), settings);
+                List.of(rendezvous.bound()), List.of(), Duration.ofSeconds(20), Identity.create(), settings);
         assertEquals(members, welcome.busMembers());
         Blocking.await(rendezvous.close());
     }

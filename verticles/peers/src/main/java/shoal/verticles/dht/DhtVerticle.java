@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
@@ -43,6 +44,9 @@ public final class DhtVerticle extends VerticleBase {
     private static final long CLOCK_CHECK_MILLIS = 1000;
     private static final long MIN_JUMP_MILLIS = 5000;
 
+    /** Peers give their connections up after this long a silence. */
+    private static final Duration MIN_STANDSTILL = Duration.ofSeconds(10);
+
     private final Peers endpoint;
     private final CommandBus bus;
     private final List<Endpoint> bootstrap;
@@ -52,6 +56,11 @@ public final class DhtVerticle extends VerticleBase {
     private final Map<Long, FrameStream> asked = new HashMap<>();
     private final Map<Long, Query> queries = new HashMap<>();
     private final Map<Hash256, List<Promise<Integer>>> announcing = new HashMap<>();
+    private @Nullable SavedTable saved;
+    private boolean isSaving;
+    private boolean failedToSave;
+    private long checkedNanos;
+    private volatile int contactCount;
     private boolean announcedCluster;
     private long epochMillisAtZero;
     private long nextRequest = 1;
@@ -81,8 +90,20 @@ public final class DhtVerticle extends VerticleBase {
         this.role = role;
     }
 
+    /** Joins through the table's contacts too, and keeps the table up to date. Call it before the verticle is deployed. */
+    public DhtVerticle remembering(SavedTable table) {
+        saved = table;
+        return this;
+    }
+
+    /** How many contacts the routing table held at its last effect; from any thread. */
+    public int contactCount() {
+        return contactCount;
+    }
+
     @Override
     public Future<?> start() {
+        checkedNanos = MachineDriver.nowNanos();
         epochMillisAtZero = readEpochMillisAtZero();
         dht = new Dht(
                 endpoint.nodeId(),
@@ -91,11 +112,18 @@ public final class DhtVerticle extends VerticleBase {
                 new SplittableRandom(new SecureRandom().nextLong()),
                 endpoint.identity()::sign);
         driver = new MachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
-        vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> followWallClock());
+        vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> {
+            followWallClock();
+            save();
+        });
         endpoint.onStream(StreamKind.DHT, this::answer);
         bus.answerLocally(Addresses.FIND_PROVIDERS, this::findProviders);
         bus.answerLocally(Addresses.ANNOUNCE, this::announce);
         bus.listen(Addresses.WITHDRAW, gone -> driver.feed(new Dht.Withdraw(gone.key())));
+        if (saved != null) {
+            saved.contacts().forEach(endpoint::introduce);
+            driver.feed(new Dht.Remembered(saved.contacts()));
+        }
         driver.feed(new Dht.Bootstrap(bootstrap, true));
         driver.feed(new Dht.Announce(DhtKeys.cluster(cluster), role.text().getBytes(StandardCharsets.UTF_8)));
         return Future.succeededFuture();
@@ -111,14 +139,51 @@ public final class DhtVerticle extends VerticleBase {
         return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(MachineDriver.nowNanos());
     }
 
-    /** Records carry wall time, and the monotonic clock stands still while the machine sleeps. */
+    private void save() {
+        SavedTable before = saved;
+        if (before == null || isSaving) {
+            return;
+        }
+        SavedTable next = before.with(dht.contactsToRemember(), TimeUnit.MILLISECONDS.toDays(wallClock.millis()));
+        if (next == before) {
+            return;
+        }
+        saved = next;
+        isSaving = true;
+        driver.feed(new Dht.Remembered(next.contacts()));
+        vertx.executeBlocking(() -> {
+                    next.write();
+                    return next;
+                })
+                .onComplete(written -> {
+                    isSaving = false;
+                    if (written.failed() && !failedToSave) {
+                        LOG.warn(
+                                "{} was not written: {}. A restart may need the bootstrap.",
+                                next,
+                                written.cause().toString());
+                    }
+                    failedToSave = written.failed();
+                });
+    }
+
+    /**
+     * Records carry wall time. In a sleep the monotonic clock stands still on some systems. On others it goes on, as it does for a
+     * stopped process, and only the late timer tells.
+     */
     private void followWallClock() {
+        Duration standstill = Duration.ofNanos(MachineDriver.nowNanos() - checkedNanos);
+        checkedNanos += standstill.toNanos();
         long jump = readEpochMillisAtZero() - epochMillisAtZero;
         if (Math.abs(jump) >= MIN_JUMP_MILLIS) {
             LOG.info("the clock jumped by {} s; this machine announces itself again", Math.round(jump / 1000.0));
             epochMillisAtZero += jump;
-            driver.feed(new Dht.ClockJumped(TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero)));
+        } else if (standstill.compareTo(MIN_STANDSTILL) >= 0) {
+            LOG.info("this process stood still for {} s; it announces itself again", standstill.toSeconds());
+        } else {
+            return;
         }
+        driver.feed(new Dht.ClockJumped(TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero)));
     }
 
     private void answer(FrameStream stream) {
@@ -153,6 +218,7 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     private void carryOut(Dht.Effect effect) {
+        contactCount = dht.contactCount();
         switch (effect) {
             case Dht.Ask(long id, var contact, Frame request) ->
                 endpoint.connect(contact)

@@ -1,0 +1,5 @@
+/** Thousands of DHT nodes in virtual time, for tests and benchmarks. */
+@NullMarked
+package shoal.codec.dht.world;
+
+import org.jspecify.annotations.NullMarked;
