@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -22,7 +23,9 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.LayerRange;
+import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.TinyModels;
@@ -74,6 +77,48 @@ class SnapshotStagesTest {
             })
     void soDoThoseOfTheOtherFamilies(String name) throws IOException {
         answersSurviveForksDraftsAndLosses(name);
+    }
+
+    /** Every ninth guess is wrong. Mirostat's state must go back with the stages' memory, and two stages are lost in the middle. */
+    @ParameterizedTest
+    @ValueSource(strings = {"qwen35-nextn", "gemma4-e2b", "nemotron_h"})
+    void guessesThatRunAheadLeaveNoTrace(String name) throws IOException {
+        try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
+                        .kernels();
+                ModelFile file = ModelFile.open(TinyModels.file(name))) {
+            var settings = new StageSettings(kernels, 512, CacheType.F16);
+            List<Stage> layers = IntStream.range(
+                            0, Architectures.config(file.header()).layers())
+                    .mapToObj(layer -> Architectures.open(file, new LayerRange(layer, layer), settings))
+                    .toList();
+            Sampling sampling = new Sampling(2, 0, 1, 0, 1)
+                    .withMirostat(new Sampling.Mirostat(2, 0.5f))
+                    .withLogitBias(Tokenizers.of(file.header()).endOfGeneration().stream()
+                            .map(end -> new Sampling.Bias(end, -100))
+                            .toList());
+            List<Integer> prompt = new Random(1).ints(20, 10, 250).boxed().toList();
+            var said = new ArrayList<>(prompt);
+            IntUnaryOperator guess = position -> position % 9 == 0 || position >= said.size() ? 11 : said.get(position);
+            try (var alone = LocalGenerator.open(file, settings);
+                    var loop =
+                            new StageLoop(alone.tokenizer(), layers, ActivationType.F32, 50_000_000, 1 << 26, guess)) {
+                int[] ids = prompt.stream().mapToInt(id -> id).toArray();
+                said.addAll(alone.generate(GenerationRequest.of(ids, StageLoop.TOKENS, sampling), _ -> {})
+                        .tokens());
+                loop.submit(1, prompt, sampling);
+                assertAsAlone(alone, loop, 1, prompt, sampling);
+                loop.submit(2, prompt, sampling);
+                while (loop.said.get(2L).size() < 12) {
+                    assertTrue(loop.step());
+                }
+                loop.takeOver(0, layers.size() - 1);
+                assertAsAlone(alone, loop, 2, prompt, sampling);
+                assertEquals(0, loop.failures);
+                assertTrue(loop.unverified > SnapshotPlan.MOST_DRAFTED, "ran ahead by " + loop.unverified);
+            } finally {
+                layers.forEach(Stage::close);
+            }
+        }
     }
 
     private static void check(LocalGenerator alone, StageLoop loop, List<Stage> layers) {

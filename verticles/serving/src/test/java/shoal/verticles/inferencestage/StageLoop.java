@@ -8,7 +8,11 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.PromptLookup;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.sampling.TokenHistory;
@@ -64,7 +68,24 @@ final class StageLoop implements AutoCloseable {
     int drafted;
     int replayed;
 
+    /** The most positions that a slice ran ahead. */
+    int unverified;
+
+    private final @Nullable IntUnaryOperator draftModel;
+
     StageLoop(Tokenizer tokenizer, List<Stage> layers, ActivationType type, long stepNanos, long copyBytes) {
+        this(tokenizer, layers, type, stepNanos, copyBytes, null);
+    }
+
+    /** @param draftModel its guess for each position; it is quicker than the stages */
+    StageLoop(
+            Tokenizer tokenizer,
+            List<Stage> layers,
+            ActivationType type,
+            long stepNanos,
+            long copyBytes,
+            @Nullable IntUnaryOperator draftModel) {
+        this.draftModel = draftModel;
         this.tokenizer = tokenizer;
         stages = new PipelineStage[layers.size()];
         shelves = new CopyShelf[layers.size()];
@@ -77,6 +98,9 @@ final class StageLoop implements AutoCloseable {
                         new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
                         (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most))
                 .reportingCacheHits();
+        if (draftModel != null) {
+            scheduler.withDraftModel();
+        }
         for (int stage = 0; stage < layers.size(); stage++) {
             shelves[stage] = new CopyShelf(copyBytes);
             stages[stage] = fresh(stage);
@@ -100,8 +124,8 @@ final class StageLoop implements AutoCloseable {
                 .map(stage ->
                         new StageTraits.Room(1000, Long.signum(stage.memory().snapshotBytes())))
                 .toList();
-        var traits =
-                new StageTraits(rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null);
+        var traits = new StageTraits(
+                rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null, draftModel != null, false);
         inputs.add(new Input.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
     }
 
@@ -169,7 +193,14 @@ final class StageLoop implements AutoCloseable {
             case Effect.Fail fail -> throw new AssertionError(fail.toString());
             case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
             case Effect.Proven _ -> {}
-            case Effect.Guess wish -> throw new AssertionError(wish.toString());
+            case Effect.Guess wish -> {
+                int from = wish.tokens().size();
+                List<Integer> guesses = IntStream.range(from, from + wish.most())
+                        .map(Objects.requireNonNull(draftModel))
+                        .boxed()
+                        .toList();
+                inputs.addFirst(new Input.Guessed(wish.session(), wish.line(), from, guesses));
+            }
         }
     }
 
@@ -178,6 +209,7 @@ final class StageLoop implements AutoCloseable {
             case Frame.TokenBatch batch -> {
                 BatchHead head = batch.head();
                 sliced = Math.max(sliced, head.slices().size());
+                unverified = Math.max(unverified, head.slices().getFirst().unverified());
                 drafted += head.slices().stream()
                         .mapToInt(slice -> slice.drafted().size())
                         .sum();
