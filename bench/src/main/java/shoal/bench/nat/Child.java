@@ -80,6 +80,6 @@ final class Child implements AutoCloseable {
     @Override
     public void close() {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
-        process.destroyForcibly();
+        process.destroyForcibly().onExit().join(); // the next one needs its ports
     }
 }

@@ -27,7 +27,7 @@ final class Lab implements AutoCloseable {
 
     /** @param delayMillis each way across the public net */
     Lab(List<Router> homes, int delayMillis) throws IOException, InterruptedException {
-        var command = new ArrayList<>(List.of("python3", "-c", script(), name, String.valueOf(delayMillis)));
+        var command = new ArrayList<>(List.of("python3", "-c", script("lab.py"), name, String.valueOf(delayMillis)));
         homes.forEach(router -> command.add(router.toString()));
         script = new Child("the lab", command);
         try {
@@ -38,8 +38,8 @@ final class Lab implements AutoCloseable {
         }
     }
 
-    private static String script() throws IOException {
-        try (InputStream in = Objects.requireNonNull(Lab.class.getResourceAsStream("lab.py"))) {
+    static String script(String file) throws IOException {
+        try (InputStream in = Objects.requireNonNull(Lab.class.getResourceAsStream(file))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
     }
@@ -63,20 +63,11 @@ final class Lab implements AutoCloseable {
     }
 
     /** Starts a stock rendezvous on the public host, and waits until it relays. */
-    void startRelay(Path store) throws IOException, InterruptedException {
-        start(
-                        "the relay",
-                        "pub",
-                        java(
-                                Main.class,
-                                "rendezvous",
-                                "--listen-addr",
-                                "0.0.0.0",
-                                "--port",
-                                "51820",
-                                "--set",
-                                "store.directory=" + store))
-                .await("listens on", START);
+    void startRelay(Path store, String... more) throws IOException, InterruptedException {
+        List<String> command = java(Main.class, "rendezvous", "--listen-addr", "0.0.0.0", "--port", "51820");
+        command.addAll(List.of("--set", "store.directory=" + store));
+        command.addAll(List.of(more));
+        start("the relay", "pub", command).await("rendezvous [0-9a-f]+ of cluster .* listens on", START);
     }
 
     Child inHome(int home, String what, List<String> command) throws IOException {

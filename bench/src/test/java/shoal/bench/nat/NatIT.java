@@ -34,13 +34,23 @@ class NatIT {
     @Test
     void eachPairIsConnectedAndDirectWhereItCanBe() throws Exception {
         Path report = folder.resolve("report.json");
-        assertEquals(0, new CommandLine(new NatCommand()).execute("--routers=careless,shut", "--report=" + report));
+        assertEquals(
+                0,
+                new CommandLine(new NatCommand())
+                        .execute("--routers=careless,shut", "--parts=paths,tokens", "--report=" + report));
         JsonNode rows = JsonMapper.shared().readTree(Files.readString(report)).path("rows");
         assertEquals(
                 List.of("direct", "relay, TCP", "relay, TCP", "relay, TCP"),
                 rows.valueStream().map(row -> row.path("way").asString()).toList());
         assertTrue(rows.get(0).path("relayed, %").asDouble() < 50, rows::toString);
         assertEquals(100, rows.get(1).path("relayed, %").asDouble());
+        rows.forEach(row -> assertTrue(row.path("first token, s").asDouble() > 0, rows::toString));
+    }
+
+    /** The bench fails if the text differs, or if the layers do not lie in both homes. */
+    @Test
+    void routersThatForgetCostNoToken() {
+        assertEquals(0, new CommandLine(new NatCommand()).execute("--routers=port", "--parts=forget"));
     }
 
     @Test
@@ -58,6 +68,7 @@ class NatIT {
 
             Map<String, String> port = doctor(lab, Router.PORT);
             has(port, "mapping", "one outer port");
+            has(port, "TCP out", "can be used over TCP");
             has(port, "strangers", "kept out, so peers need a relay");
             int bytes = Integer.parseInt(port.get("path MTU").replaceFirst("\\D+(\\d+).*", "$1"));
             assertTrue(bytes > 1200 && bytes <= 1372, port::toString);
@@ -65,6 +76,25 @@ class NatIT {
             has(doctor(lab, Router.CARELESS), "strangers", "make the router change ports");
             has(doctor(lab, Router.SYMMETRIC), "mapping", "a new port for each peer");
             has(doctor(lab, Router.SHUT), "UDP out", "only TCP reaches");
+        }
+    }
+
+    @Test
+    void aNodeWithAProfileJoinsFromBehindARouter() throws Exception {
+        String secret = "cluster.secretFile=" + Files.writeString(folder.resolve("secret"), "0123456789abcdef0123");
+        try (var lab = new Lab(List.of(Router.PORT, Router.SHUT), 5)) {
+            lab.startRelay(folder.resolve("relay"), "--set", secret);
+            for (int home = 0; home < 2; home++) {
+                List<String> command = Lab.java(Main.class, "node", "--listen-addr", "0.0.0.0", "--set", secret);
+                command.addAll(List.of("--bootstrap", Lab.RELAY + ":51820"));
+                command.addAll(List.of("--set", "store.directory=" + folder.resolve("node" + home)));
+                command.addAll(home == 0 ? List.of() : List.of("--relay", Lab.RELAY));
+                try (Child node = lab.inHome(home, "the node", command)) {
+                    node.await("commands travel by QUIC", Lab.START);
+                    node.await("through the relay 203.0.113.1:51820" + (home == 0 ? "," : " over TCP"), Lab.START);
+                    node.await("node [0-9a-f]+ of cluster .* listens on", Lab.START);
+                }
+            }
         }
     }
 

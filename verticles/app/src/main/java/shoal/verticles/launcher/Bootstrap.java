@@ -48,10 +48,27 @@ final class Bootstrap {
             Identity identity,
             QuicEndpoint.Settings settings)
             throws InterruptedException {
+        return awaitWelcome(bootstrap, saved, List.of(), patience, identity, settings);
+    }
+
+    /** @param relays lead to peers that are known by id, and a bootstrap that is among them is tried over TCP too */
+    static Frame.Welcome awaitWelcome(
+            List<Endpoint> bootstrap,
+            List<Contact> saved,
+            List<Endpoint> relays,
+            Duration patience,
+            Identity identity,
+            QuicEndpoint.Settings settings)
+            throws InterruptedException {
         long deadline = System.nanoTime() + patience.toNanos();
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
         try {
             QuicEndpoint endpoint = await(QuicEndpoint.open(vertx, identity, withoutListening(settings)));
+            endpoint.useRelays(relays.stream()
+                    .filter(relay -> !saved.isEmpty()
+                            || bootstrap.contains(relay)
+                            || bootstrap.stream().anyMatch(each -> each.peer() != null))
+                    .toList());
             Duration pause = FIRST_PAUSE;
             boolean saidSo = false;
             while (true) {

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
@@ -58,6 +59,7 @@ public final class JoinCheck {
         QuicEndpoint endpoint =
                 QuicEndpoint.open(vertx, Identity.create(), settings).await();
         try {
+            endpoint.useRelays(profile.relay().relays());
             PeerConnection peer = endpoint.connect(bootstrap).await();
             Frame.Welcome welcome = Objects.requireNonNull(peer.welcome());
             findings.add(new Finding(
@@ -66,6 +68,10 @@ public final class JoinCheck {
                             + welcome.observed().host(),
                     null,
                     false));
+            if (peer.has(Feature.COMMANDS) && !new OwnAddresses(profile).joinsBus(welcome)) {
+                findings.add(new Finding("commands", "they travel by QUIC, so no TCP port is needed", null, false));
+                return;
+            }
             if (welcome.busMembers().isEmpty()) {
                 throw new IOException(bootstrap + " is in no cluster. Name a rendezvous.");
             }
@@ -73,7 +79,8 @@ public final class JoinCheck {
             dialOut(
                     "cluster, out",
                     welcome.busMembers().getFirst(),
-                    "Open cluster.port there, or correct its cluster.host.");
+                    "Open cluster.port there, correct its cluster.host, or set cluster.eventBus=false here.",
+                    true);
             if (secret != null) {
                 checkBus(peer, own);
             }
@@ -87,8 +94,9 @@ public final class JoinCheck {
         try (var listener = new ServerSocket(port, 1, own.bind())) {
             var address = new Endpoint(OwnAddresses.text(own.told()), listener.getLocalPort());
             Frame.DialedBack answer = BusReach.askToDial(peer, address).await();
-            report("event bus, in", address, "the bootstrap", answer.failure(), BusReach.remedy("here"));
-            dialOut("event bus, out", answer.bus(), BusReach.remedy("there"));
+            boolean needed = !peer.has(Feature.COMMANDS); // else the two turn to QUIC
+            report("event bus, in", address, "the bootstrap", answer.failure(), BusReach.remedy("here"), needed);
+            dialOut("event bus, out", answer.bus(), BusReach.remedy("there"), needed);
         } catch (IOException taken) {
             findings.add(new Finding(
                     "event bus, in",
@@ -104,18 +112,18 @@ public final class JoinCheck {
         }
     }
 
-    private void dialOut(String what, Endpoint address, String remedy) {
-        report(what, address, "here", BusReach.dial(vertx, address).await(), remedy);
+    private void dialOut(String what, Endpoint address, String remedy, boolean needed) {
+        report(what, address, "here", BusReach.dial(vertx, address).await(), remedy, needed);
     }
 
-    private void report(String what, Endpoint address, String from, String failure, String remedy) {
+    private void report(String what, Endpoint address, String from, String failure, String remedy, boolean needed) {
         findings.add(
                 failure.isEmpty()
                         ? new Finding(what, "TCP " + address + " is reached from " + from, null, false)
                         : new Finding(
                                 what,
                                 "TCP " + address + " cannot be reached from " + from + " (" + failure + ")",
-                                remedy,
-                                true));
+                                needed ? remedy : "Commands travel by QUIC instead.",
+                                needed));
     }
 }

@@ -217,6 +217,7 @@ public final class RoleProcess {
                 : Bootstrap.awaitWelcome(
                         bootstrap,
                         table.contacts(),
+                        profile.relay().relays(),
                         Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
                         identity,
                         settings(identity, secret, List.of()));

@@ -29,7 +29,7 @@ public final class RouterCheck {
     public static List<Finding> run(Profile profile, Endpoint relay, String software) throws IOException {
         String file = profile.cluster().secretFile();
         ClusterSecret secret = file == null ? null : ClusterSecret.read(Path.of(file));
-        Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
+        Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1).setPreferNativeTransport(true));
         try {
             // The node's own port, where it is free, shows whether a forwarding of it works.
             Endpoint own = profile.quic().isLoopback() ? null : profile.quic().bind();

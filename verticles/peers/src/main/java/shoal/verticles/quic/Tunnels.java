@@ -11,7 +11,9 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.epoll.EpollDatagramChannel;
 import io.netty.channel.socket.DatagramPacket;
+import io.netty.channel.unix.IntegerUnixChannelOption;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.timeout.ReadTimeoutHandler;
 import io.vertx.core.Future;
@@ -35,6 +37,11 @@ final class Tunnels {
     private static final int MAX_TUNNELS = 1024;
     private static final int MAX_TUNNELS_OF_A_HOST = 64;
     private static final int CONNECT_MILLIS = 3000;
+
+    /** TCP_MAXSEG of Linux. TCP hangs on a narrow line whose router says nothing, so segments fit the smallest MTU of IPv6. */
+    private static final IntegerUnixChannelOption SEGMENT_SIZE = new IntegerUnixChannelOption("shoal.TCP_MAXSEG", 6, 2);
+
+    private static final int SEGMENT_BYTES = 1220;
 
     /** Longer than a QUIC connection survives in silence. */
     private static final int IDLE_SECONDS = 12;
@@ -66,7 +73,11 @@ final class Tunnels {
 
     /** Opens a tunnel, and gives its alias. It closes by itself when nothing comes through it. */
     Future<InetSocketAddress> connect(InetSocketAddress relay) {
-        ChannelFuture connected = new Bootstrap()
+        var bootstrap = new Bootstrap();
+        if (underlay.socket() instanceof EpollDatagramChannel) {
+            bootstrap.option(SEGMENT_SIZE, SEGMENT_BYTES);
+        }
+        ChannelFuture connected = bootstrap
                 .group(loop.nettyEventLoop())
                 .channelFactory(loop.owner().transport().channelFactory(false))
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)

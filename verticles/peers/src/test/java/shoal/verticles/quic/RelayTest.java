@@ -16,10 +16,14 @@ import static shoal.verticles.quic.Homes.register;
 import static shoal.verticles.quic.Homes.shutIn;
 
 import io.netty.buffer.ByteBufUtil;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.vertx.core.Future;
+import java.io.DataOutputStream;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
+import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -380,6 +384,45 @@ class RelayTest {
             assertStranger(side);
             assertNull(side.machineHost());
         }
+    }
+
+    @Test
+    void noiseOnBothPortsOfARelayHarmsNoConnection() throws Exception {
+        QuicEndpoint relay = homes.relay();
+        QuicEndpoint a = homes.node();
+        QuicEndpoint b = homes.node();
+        shutIn(a, relay);
+        shutIn(b, relay);
+        PeerConnection peer = await(a.connect(b.nodeId()));
+        var thrown = new CopyOnWriteArrayList<Throwable>();
+        relay.routing().underlay().socket().pipeline().addLast(new ChannelInboundHandlerAdapter() {
+            @Override
+            public void exceptionCaught(ChannelHandlerContext context, Throwable failure) {
+                thrown.add(failure);
+            }
+        });
+        var random = new Random(11);
+        InetAddress host = InetAddress.getLoopbackAddress();
+        try (var udp = new DatagramSocket(0, host);
+                var tcp = new Socket(host, relay.bound().port())) {
+            var out = new DataOutputStream(tcp.getOutputStream());
+            for (int size : new int[] {0, 1, 8, 9, 18, 26, 27, 28, 59, 60, 61, 1227, 1500}) {
+                for (int first : new int[] {0, 1, 2, 3, 4, 5, 6, 7, 8, 0x3f, 0x40, 0x80, 0xc0}) {
+                    byte[] noise = new byte[Math.max(size, Datagram.HEAD_BYTES)];
+                    random.nextBytes(noise);
+                    noise[0] = (byte) first;
+                    System.arraycopy(relay.nodeId().hash().toBytes(), 0, noise, 9, Mark.SIZE_BYTES);
+                    udp.send(new DatagramPacket(noise, size, host, relay.bound().port()));
+                    out.writeShort(size);
+                    out.write(noise, 0, size);
+                }
+            }
+            out.writeShort(0xffff);
+            tcp.setSoTimeout(10_000); // shorter than the tunnel's idle time
+            tcp.getInputStream().readAllBytes();
+        }
+        assertEquals(new Frame.Pong(), ping(peer));
+        assertEquals(List.of(), thrown);
     }
 
     @Test
