@@ -60,6 +60,7 @@ class HouseTest {
             "verticles.push",
             "verticles.coordinator",
             "verticles.projector",
+            "verticles.wake",
             "verticles.api");
 
     static {
@@ -68,6 +69,7 @@ class HouseTest {
         may("codec.metainfo", "codec.base");
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
+        may("codec.wake", "codec.base");
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
@@ -168,7 +170,7 @@ class HouseTest {
                 "codec.base",
                 "codec.gguf",
                 "codec.metainfo");
-        may("verticles.lan", "codec.base");
+        may("verticles.lan", "codec.base", "codec.wire");
         may("verticles.path", "codec.base");
         may("verticles.peer", "verticles.identity", "codec.base", "codec.wire");
         for (String user :
@@ -189,11 +191,12 @@ class HouseTest {
                     "verticles.peer",
                     "codec.base",
                     "codec.wire");
-            if (!verticle.equals("verticles.dht")) {
+            if (!List.of("verticles.dht", "verticles.wake").contains(verticle)) {
                 may(verticle, "verticles.store");
             }
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
+        may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.piecefetcher", "verticles.hub", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");

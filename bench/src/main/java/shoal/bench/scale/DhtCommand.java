@@ -105,6 +105,8 @@ public final class DhtCommand extends BenchCommand {
     }
 
     private static void row(Report report, String name, Survey survey) {
+        progress(name + ": " + Math.round(survey.foundShare() * survey.samples().size()) + " of "
+                + survey.samples().size() + " found");
         double toRecord = survey.median(Survey.Sample::secondsToRecord);
         report.row(
                         "network",

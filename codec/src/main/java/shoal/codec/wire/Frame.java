@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -1306,6 +1307,71 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.DIALED_BACK;
+        }
+    }
+
+    /** A coordinator asks whether a node may be woken. The answer is a {@link WakeOffer}, or a {@link WakeDone} that says no. */
+    record AskWakeOffer() implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.ASK_WAKE_OFFER;
+        }
+    }
+
+    /** The MAC address that a magic packet must name, and the IPv4 subnet in which it must be sent. */
+    record WakeOffer(long mac, int network, int prefixLength) implements Frame {
+        public static final int MIN_PREFIX = 8;
+        public static final int MAX_PREFIX = 30;
+
+        public WakeOffer {
+            requireRange("MAC address", mac, 0, (1L << 48) - 1);
+            requireRange("prefix length", prefixLength, MIN_PREFIX, MAX_PREFIX);
+        }
+
+        public String macText() {
+            return HexFormat.ofDelimiter(":")
+                    .formatHex(ByteBuffer.allocate(8).putLong(mac).array(), 2, 8);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.WAKE_OFFER;
+        }
+    }
+
+    /** A coordinator asks for a magic packet, which the receiver sends only if it is in that subnet. */
+    record WakeNeighbour(WakeOffer sleeper) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.WAKE_NEIGHBOUR;
+        }
+    }
+
+    /** The last frame of an answer: whether the packet was sent, or whether woken nodes have made the swarm ready. */
+    record WakeDone(boolean succeeded) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.WAKE_DONE;
+        }
+    }
+
+    /** A request needs the nodes of this coordinator. */
+    record NeedNodes() implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.NEED_NODES;
+        }
+    }
+
+    /** Why a {@link NeedNodes} waits. */
+    record WakingNodes(String reason) implements Frame {
+        public WakingNodes {
+            requireText("reason", reason, MAX_TEXT_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.WAKING_NODES;
         }
     }
 

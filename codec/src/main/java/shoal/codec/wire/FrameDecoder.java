@@ -395,6 +395,12 @@ public final class FrameDecoder {
                         readEndpoints(c, Contact.MAX_ENDPOINTS),
                         readEndpoints(c, Contact.MAX_ENDPOINTS));
             case PUNCH_AT -> new Frame.PunchAt(c.readLong("time"));
+            case ASK_WAKE_OFFER -> new Frame.AskWakeOffer();
+            case WAKE_OFFER -> readWakeOffer(c);
+            case WAKE_NEIGHBOUR -> new Frame.WakeNeighbour(readWakeOffer(c));
+            case WAKE_DONE -> new Frame.WakeDone(readFlag(c, "succeeded"));
+            case NEED_NODES -> new Frame.NeedNodes();
+            case WAKING_NODES -> new Frame.WakingNodes(c.readText("reason", Frame.MAX_TEXT_BYTES));
             case DIAL_BACK -> new Frame.DialBack(readEndpoint(c));
             case DIALED_BACK -> new Frame.DialedBack(c.readText("failure", Frame.MAX_TEXT_BYTES), readEndpoint(c));
             case FOLLOW_JOURNAL -> new Frame.FollowJournal(c.readHash("model"));
@@ -715,5 +721,10 @@ public final class FrameDecoder {
                 c.readHash("pieces root"),
                 c.readText("file name", 255),
                 c.readVarint("size", 0, Varint.MAX));
+    }
+
+    private static Frame.WakeOffer readWakeOffer(ByteCursor c) {
+        return new Frame.WakeOffer(
+                c.readLong("MAC address"), c.readInt("network"), c.readUnsignedByte("prefix length"));
     }
 }

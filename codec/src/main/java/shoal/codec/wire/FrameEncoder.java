@@ -278,6 +278,11 @@ public final class FrameEncoder {
                 putEndpoints(w, f.outer());
             }
             case Frame.PunchAt f -> w.putLong(f.nanos());
+            case Frame.AskWakeOffer _, Frame.NeedNodes _ -> {}
+            case Frame.WakeOffer f -> putWakeOffer(w, f);
+            case Frame.WakeNeighbour f -> putWakeOffer(w, f.sleeper());
+            case Frame.WakeDone f -> w.putByte(f.succeeded() ? 1 : 0);
+            case Frame.WakingNodes f -> w.putText(f.reason());
             case Frame.DialBack f -> putEndpoint(w, f.address());
             case Frame.DialedBack f -> putEndpoint(w.putText(f.failure()), f.bus());
             case Frame.FollowJournal f -> w.putHash(f.model());
@@ -433,5 +438,9 @@ public final class FrameEncoder {
         w.putSizedBytes(signed.record().toBytes())
                 .putSizedBytes(signed.publicKey())
                 .putSizedBytes(signed.signature());
+    }
+
+    private static void putWakeOffer(ByteWriter w, Frame.WakeOffer offer) {
+        w.putLong(offer.mac()).putInt(offer.network()).putByte(offer.prefixLength());
     }
 }

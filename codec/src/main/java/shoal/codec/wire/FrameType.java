@@ -99,6 +99,13 @@ public enum FrameType {
     PATH_OFFER(0xb8, StreamKind.CONTROL, 8 * 1024),
     PUNCH_AT(0xb9, StreamKind.CONTROL, 8),
 
+    ASK_WAKE_OFFER(0xe0, StreamKind.WAKE, 0),
+    WAKE_OFFER(0xe1, StreamKind.WAKE, 16),
+    WAKE_NEIGHBOUR(0xe2, StreamKind.WAKE, 16),
+    WAKE_DONE(0xe3, StreamKind.WAKE, 1),
+    NEED_NODES(0xe4, StreamKind.WAKE, 0),
+    WAKING_NODES(0xe5, StreamKind.WAKE, 2 * 1024),
+
     ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
     PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);
 

@@ -28,7 +28,7 @@ public enum Right {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, PUSH -> FILES;
-            case GENERATE, DOOR -> ASK;
+            case GENERATE, DOOR, WAKE -> ASK;
             case STAGE, COMMAND -> COMPUTE;
             case WATCH, JOURNAL, PICTURE, REACH -> COORDINATE;
         };
@@ -39,7 +39,7 @@ public enum Right {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, PUSH, REACH -> FILES;
-            case STAGE, COMMAND, WATCH, PICTURE -> COMPUTE;
+            case STAGE, COMMAND, WATCH, PICTURE, WAKE -> COMPUTE;
             case GENERATE, DOOR, JOURNAL -> COORDINATE;
         };
     }

@@ -31,7 +31,9 @@ public enum StreamKind {
     /** Invitations, the roster of a swarm, and its owner's orders. */
     MEMBERS(12),
     /** A machine stays reachable through a relay, and looks for a direct path. */
-    RELAY(13);
+    RELAY(13),
+    /** Sleeping machines are woken for a request. */
+    WAKE(14);
 
     private final int number;
 

@@ -193,6 +193,12 @@ class FrameTest {
                 new Frame.RelayChecked(new Endpoint("203.0.113.11", 7000)),
                 new Frame.PathOffer(HASH, Hash256.ZERO, List.of(new Endpoint("10.0.0.5", 7000)), List.of()),
                 new Frame.PunchAt(1_000_000_000),
+                new Frame.AskWakeOffer(),
+                new Frame.WakeOffer(0xfe0102030405L, 0xc0a80100, 24),
+                new Frame.WakeNeighbour(new Frame.WakeOffer(1, 0x0a000000, 8)),
+                new Frame.WakeDone(true),
+                new Frame.NeedNodes(),
+                new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
                 new Frame.EncodePicture(

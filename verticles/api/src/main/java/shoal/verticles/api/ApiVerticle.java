@@ -32,6 +32,7 @@ import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.Doors;
 import shoal.verticles.api.routing.Gateway;
 import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.WakeFirst;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
@@ -112,6 +113,7 @@ public final class ApiVerticle extends VerticleBase {
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_PICTURES));
+        router.post().handler(new WakeFirst(bus, models, isGateway));
         new OpenAiRoutes(models, generator).mount(router);
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);

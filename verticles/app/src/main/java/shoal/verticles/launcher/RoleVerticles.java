@@ -35,6 +35,7 @@ import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
+import shoal.verticles.wake.WakeVerticle;
 
 /**
  * Which verticles a role runs.
@@ -59,6 +60,7 @@ record RoleVerticles(
     List<Deployable> all(Peers computing) {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
+        all.add(new WakeVerticle(quic, bus, profile, role));
         all.add(new DhtVerticle(
                         quic,
                         bus,

@@ -111,6 +111,9 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.Embed, Local.EmbedOutcome> EMBED = new Ask<>("local.embed");
 
+    /** The wake verticle answers whether it has woken nodes and the swarm is ready; at once where none sleeps. */
+    public static final Ask<Local.NeedNodes, Boolean> NEED_NODES = new Ask<>("local.need-nodes");
+
     /** The coordinator publishes it. */
     public static final Topic<Local.Waiting> WAITING = new Topic<>("local.waiting");
 

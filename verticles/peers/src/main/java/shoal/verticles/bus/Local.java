@@ -334,6 +334,9 @@ public sealed interface Local {
     /** @param reason why no request can go on until a node joins; empty when that is over */
     record Waiting(String reason) implements Local {}
 
+    /** A request has come while the swarm is not ready. */
+    record NeedNodes() implements Local {}
+
     /** Nobody listens any more. */
     record CancelGeneration(String id) implements Local {}
 

@@ -24,6 +24,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.WakeRequest;
 
 /**
  * One question to a coordinator, and to those that take over from it. Tokens depend on the request alone, so whoever takes over says the
@@ -56,6 +57,7 @@ final class Asking {
             new PeerRefusedException(ErrorCode.LOST, "the coordinator is silent. Ask again.");
     private long heardNanos = System.nanoTime();
     private int turn;
+    private boolean hasWoken;
     private String waitingReason = "";
 
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
@@ -102,22 +104,46 @@ final class Asking {
         endpoint.connect(coordinators.get(index))
                 .compose(peer ->
                         Future.all(learnOthers(peer), learnSampling(peer)).compose(_ -> peer.open(StreamKind.GENERATE)))
-                .onFailure(failure -> {
+                .onFailure(failure -> wakeOr(coordinators, index, failure, () -> {
                     if (last) {
                         whole.tryFail(failure);
                     } else {
                         askFirst(coordinators, index + 1);
                     }
-                })
+                }))
                 .onSuccess(stream -> {
-                    telling = new Telling(stream, others.get(index), refusal -> {
-                        if (last || refusal.code() != ErrorCode.NOT_READY) {
-                            whole.tryFail(refusal);
-                        } else {
-                            askFirst(coordinators, index + 1);
-                        }
-                    });
+                    telling = new Telling(
+                            stream,
+                            others.get(index),
+                            refusal -> wakeOr(coordinators, index, refusal, () -> {
+                                if (last || refusal.code() != ErrorCode.NOT_READY) {
+                                    whole.tryFail(refusal);
+                                } else {
+                                    askFirst(coordinators, index + 1);
+                                }
+                            }));
                     telling.ask();
+                });
+    }
+
+    /** A coordinator that is not ready may have nodes that sleep. If it wakes them, it is asked once more. */
+    private void wakeOr(List<Endpoint> coordinators, int index, Throwable failure, Runnable otherwise) {
+        if (hasWoken || !(failure instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY)) {
+            otherwise.run();
+            return;
+        }
+        telling = null;
+        endpoint.connect(coordinators.get(index))
+                .compose(peer -> WakeRequest.send(
+                        peer, reason -> LoggerFactory.getLogger(Asking.class).warn("{}", reason)))
+                .otherwise(false)
+                .onSuccess(woken -> {
+                    hasWoken = woken;
+                    if (woken) {
+                        askFirst(coordinators, index);
+                    } else {
+                        otherwise.run();
+                    }
                 });
     }
 

@@ -35,6 +35,7 @@ public record Profile(
         Coordinator coordinator,
         Api api,
         Relay relay,
+        Wake wake,
         Log log) {
 
     public record Quic(String host, int port, List<String> advertise) {
@@ -223,6 +224,8 @@ public record Profile(
             return origin;
         }
     }
+
+    public record Wake(boolean enabled) {}
 
     public record Relay(
             List<String> use,

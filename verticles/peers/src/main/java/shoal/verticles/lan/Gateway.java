@@ -60,7 +60,7 @@ record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAddress> s
         return router;
     }
 
-    private static Optional<InetAddress> defaultRouter() throws IOException {
+    static Optional<InetAddress> defaultRouter() throws IOException {
         if (Files.isReadable(LINUX_ROUTES)) {
             return inLinuxTable(Files.readString(LINUX_ROUTES, StandardCharsets.ISO_8859_1));
         }

@@ -37,6 +37,10 @@ public record Subnet(int network, int prefixLength) {
         return address instanceof Inet4Address && (bits(address) & mask(prefixLength)) == network;
     }
 
+    InetAddress broadcast() {
+        return ipv4(ByteBuffer.allocate(4).putInt(network | ~mask(prefixLength)).array());
+    }
+
     @Override
     public String toString() {
         return ipv4(ByteBuffer.allocate(4).putInt(network).array()).getHostAddress() + "/" + prefixLength;

@@ -1,0 +1,231 @@
+package shoal.verticles.wake;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.NodeId;
+import shoal.codec.wake.Waking;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/** A coordinator's list of the nodes that may be woken. It holds requests while {@link Waking} calls them. One event loop. */
+final class Sleepers {
+    private static final Logger LOG = LoggerFactory.getLogger(Sleepers.class);
+    private static final int MAX_OFFERS = 256;
+    private static final int MAX_HELD = 1024;
+    private static final int MAX_NEIGHBOURS_ASKED = 64;
+    private static final long POLL_MILLIS = 250;
+    private static final Duration OFFER_TIMEOUT = Duration.ofSeconds(10);
+
+    /** The connection of a node that has just fallen asleep is still open; so long a silence on it counts as sleep. */
+    private static final Duration SILENCE = Duration.ofSeconds(1);
+
+    private final Vertx vertx;
+    private final Peers peers;
+    private final CommandBus bus;
+    private final String cluster;
+    private final Function<Frame.WakeOffer, Future<Boolean>> sendHere;
+    private final LinkedHashMap<NodeId, Frame.WakeOffer> offers = new LinkedHashMap<>();
+    private final List<Held> held = new ArrayList<>();
+    private boolean wasSent;
+    private final Waking waking = new Waking();
+    private final MachineDriver<Waking.Input, Waking.Effect> driver;
+
+    /** Null until the swarm was ready here, so that a coordinator which only stands by wakes nobody. */
+    private @Nullable Set<NodeId> computed;
+
+    private String ownReason = "";
+    private String lastOwnReason = "";
+    private String coordinatorsReason = "";
+    private boolean isProbing;
+
+    private record Held(Promise<Boolean> over, Consumer<String> waits) {}
+
+    Sleepers(
+            Vertx vertx,
+            Peers peers,
+            CommandBus bus,
+            String cluster,
+            Function<Frame.WakeOffer, Future<Boolean>> sendHere) {
+        this.vertx = vertx;
+        this.peers = peers;
+        this.bus = bus;
+        this.cluster = cluster;
+        this.sendHere = sendHere;
+        driver = new MachineDriver<>(vertx, waking, new Waking.Input.Tick(), this::carryOut);
+    }
+
+    void start() {
+        peers.onPeer(peer -> askOffer(peer, OFFER_TIMEOUT));
+        bus.listen(Addresses.SWARM_READY, ready -> {
+            computed = ready.stages().stream().map(Local.StageOf::node).collect(Collectors.toSet());
+            driver.feed(new Waking.Input.Ready());
+            // A node may have connected before it could answer.
+            peers.connected().onSuccess(all -> all.forEach(peer -> askOffer(peer, OFFER_TIMEOUT)));
+        });
+        bus.listen(Addresses.WAITING, news -> {
+            if (news.reason().isEmpty() || !news.reason().equals(lastOwnReason)) {
+                coordinatorsReason = news.reason();
+            }
+        });
+        vertx.setPeriodic(POLL_MILLIS, _ -> poll());
+    }
+
+    void stop() {
+        driver.stop();
+    }
+
+    /** Completes with true once woken nodes have made the swarm ready, and at once with false if waking is not called for. */
+    Future<Boolean> need(Consumer<String> waits) {
+        if (offers.isEmpty() || computed == null || held.size() >= MAX_HELD) {
+            return Future.succeededFuture(false);
+        }
+        return state().compose(state -> {
+            // While a spare takes over, requests are accepted and no reason is told.
+            if (state.ready() || state.accepting() && coordinatorsReason.isEmpty() && !waking.isCalling()) {
+                return Future.succeededFuture(false);
+            }
+            var request = new Held(Promise.promise(), waits);
+            held.add(request);
+            if (waking.isCalling()) {
+                waits.accept(ownReason);
+            }
+            probe();
+            return request.over().future();
+        });
+    }
+
+    /** Notices answers that were under way when their node fell asleep, and the end of a call. */
+    private void poll() {
+        if (waking.isCalling() || !offers.isEmpty() && !coordinatorsReason.isEmpty()) {
+            state().onSuccess(state -> {
+                if (state.ready()) {
+                    driver.feed(new Waking.Input.Ready());
+                } else if (state.generations() > 0) {
+                    probe();
+                }
+            });
+        }
+    }
+
+    private Future<Local.SwarmState> state() {
+        return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false));
+    }
+
+    private void probe() {
+        if (isProbing || waking.isCalling()) {
+            return;
+        }
+        isProbing = true;
+        var awake = new HashSet<NodeId>();
+        peers.connected()
+                .compose(all -> Future.join(all.stream()
+                        .filter(peer -> offers.containsKey(peer.id()))
+                        .map(peer -> askOffer(peer, SILENCE).onSuccess(_ -> awake.add(peer.id())))
+                        .toList()))
+                .onComplete(_ -> {
+                    isProbing = false;
+                    List<NodeId> asleep = offers.keySet().stream()
+                            .filter(id -> !awake.contains(id))
+                            .toList();
+                    driver.feed(new Waking.Input.Needed(asleep, computed == null ? Set.of() : computed));
+                });
+    }
+
+    private Future<?> askOffer(PeerConnection peer, Duration timeout) {
+        if (peer.role() != Role.NODE || !isOurs(peer)) {
+            return Future.succeededFuture();
+        }
+        return peer.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), timeout).onSuccess(answer -> {
+            if (!(answer instanceof Frame.WakeOffer offer)) {
+                offers.remove(peer.id());
+            } else if (!offer.equals(offers.putLast(peer.id(), offer))) {
+                LOG.info("node {} may sleep; a request will wake it", peer.id().toShortHex());
+            }
+            if (offers.size() > MAX_OFFERS) {
+                offers.pollFirstEntry();
+            }
+        });
+    }
+
+    private boolean isOurs(PeerConnection peer) {
+        return peer.protocol() != Protocol.V1
+                && peer.role() != Role.CLIENT
+                && peer.isTrusted()
+                && peer.cluster().equals(cluster);
+    }
+
+    private void carryOut(Waking.Effect effect) {
+        switch (effect) {
+            case Waking.Effect.Call(NodeId node) -> call(node);
+            case Waking.Effect.Waits(String reason) -> {
+                LOG.info("{}", reason);
+                ownReason = reason;
+                lastOwnReason = reason;
+                bus.tell(Addresses.WAITING, new Local.Waiting(reason));
+                held.forEach(request -> request.waits().accept(reason));
+            }
+            case Waking.Effect.Over(boolean isReady) -> {
+                if (!ownReason.isEmpty()) {
+                    bus.tell(Addresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason));
+                    if (!isReady) {
+                        LOG.warn(
+                                !wasSent
+                                        ? "no node was woken: no running machine of the swarm is in its subnet. Wake it by hand."
+                                        : "the swarm is not ready a minute after Wake-on-LAN. Check that the machine's firmware and"
+                                                + " network card allow it.");
+                    }
+                }
+                ownReason = "";
+                wasSent = false;
+                List<Held> over = List.copyOf(held);
+                held.clear();
+                over.forEach(request -> request.over().complete(isReady));
+            }
+        }
+    }
+
+    /** All are asked, because two homes often use the same private subnet and only one of them is the sleeper's. */
+    private void call(NodeId node) {
+        Frame.WakeOffer offer = offers.get(node);
+        if (offer == null) {
+            return;
+        }
+        note(sendHere.apply(offer));
+        peers.connected()
+                .onSuccess(all -> all.stream()
+                        .filter(peer -> isOurs(peer) && !peer.id().equals(node))
+                        .limit(MAX_NEIGHBOURS_ASKED)
+                        .forEach(peer -> note(peer.ask(StreamKind.WAKE, new Frame.WakeNeighbour(offer), SILENCE)
+                                .map(new Frame.WakeDone(true)::equals))));
+    }
+
+    private void note(Future<Boolean> sent) {
+        sent.onFailure(failure -> LOG.debug("a magic packet was not sent: {}", failure.getMessage()))
+                .onSuccess(isSent -> {
+                    if (isSent && waking.isCalling()) {
+                        wasSent = true;
+                    }
+                });
+    }
+}

@@ -1,0 +1,67 @@
+package shoal.verticles.wake;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.WakeRequest;
+import shoal.verticles.quic.QuicEndpoint;
+
+/** Asks for no magic packet, since that would leave by this machine's real network; WakeIT does so in namespaces. */
+@Timeout(60)
+class WakeVerticleTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+    private final Vertx vertx = Vertx.vertx();
+
+    @AfterEach
+    void close() {
+        vertx.close().await();
+    }
+
+    @Test
+    void aNodeOffersNothingByDefaultAndAnswersCoordinatorsAlone() throws Exception {
+        QuicEndpoint node = open(Role.NODE);
+        var profile = new ProfileReader().set("cluster.name=c").read();
+        vertx.deployVerticle(new WakeVerticle(node, CommandBus.install(vertx), profile, Role.NODE))
+                .await();
+
+        PeerConnection fromCoordinator =
+                open(Role.COORDINATOR).connect(node.contact()).await();
+        assertEquals(
+                new Frame.WakeDone(false),
+                fromCoordinator
+                        .ask(StreamKind.WAKE, new Frame.AskWakeOffer(), PATIENCE)
+                        .await());
+
+        PeerConnection fromNode = open(Role.NODE).connect(node.contact()).await();
+        PeerRefusedException refusal = assertThrows(
+                PeerRefusedException.class,
+                () -> fromNode.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), PATIENCE)
+                        .await());
+        assertEquals(ErrorCode.NOT_ALLOWED, refusal.code());
+        assertFalse(WakeRequest.send(fromNode, _ -> {}).await());
+    }
+
+    private QuicEndpoint open(Role role) {
+        var settings = new QuicEndpoint.Settings(
+                new Endpoint("127.0.0.1", 0), List.of(), role, "c", null, "test", QuicEndpoint.PROTOCOL);
+        return QuicEndpoint.open(vertx, Identity.create(), settings).await();
+    }
+}
