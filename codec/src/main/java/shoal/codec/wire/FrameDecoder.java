@@ -34,6 +34,7 @@ public final class FrameDecoder {
     private @Nullable FrameType type;
     private final IntFunction<ByteBuffer> bulk;
     private ByteBuffer payload = NOTHING;
+    private int largest = Integer.MAX_VALUE;
 
     /** Reads frames of {@link Protocol#V1} behind the stream's kind, which the caller has read. */
     public FrameDecoder(StreamKind kind) {
@@ -101,6 +102,11 @@ public final class FrameDecoder {
         }
     }
 
+    /** Lowers the bound of every payload, for a sender that has proven nothing. */
+    public void limit(int payloadBytes) {
+        largest = payloadBytes;
+    }
+
     /** Whether the stream may end here: no frame is half read. */
     public boolean isBetweenFrames() {
         return type == null && headSize == 0;
@@ -116,7 +122,8 @@ public final class FrameDecoder {
         if (!parsed.isAllowedOn(kind)) {
             throw new MalformedException("frame " + parsed + " is not allowed on a stream of kind " + kind);
         }
-        long size = cursor.readVarint(parsed + " size", 0, parsed.maxPayloadBytes() + protocol.laterFieldBytes());
+        long size = cursor.readVarint(
+                parsed + " size", 0, Math.min(largest, parsed.maxPayloadBytes() + protocol.laterFieldBytes()));
         payload = parsed == FrameType.PIECE_DATA
                         || parsed == FrameType.ACTIVATION
                         || parsed == FrameType.KEY_VALUES

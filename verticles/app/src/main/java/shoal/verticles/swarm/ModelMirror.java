@@ -9,6 +9,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.member.Charter;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
@@ -38,6 +39,7 @@ final class ModelMirror extends VerticleBase {
     private final Set<String> whole = new HashSet<>();
     private long notBeforeNanos = System.nanoTime() + QUIET.toNanos();
     private boolean fetching;
+    private long modelBytes;
 
     ModelMirror(Peers peers, CommandBus bus, SwarmBook book, Runnable done) {
         this.done = done;
@@ -54,7 +56,12 @@ final class ModelMirror extends VerticleBase {
     }
 
     private void look() {
-        List<String> models = book.roster().charter().models();
+        Charter charter = book.roster().charter();
+        if (modelBytes != charter.modelBytes()) {
+            modelBytes = charter.modelBytes();
+            whole.clear();
+        }
+        List<String> models = charter.models();
         boolean mirrors = book.right() == Right.COORDINATE || book.right() == Right.FILES;
         if (!mirrors || fetching || whole.containsAll(models) || System.nanoTime() - notBeforeNanos < 0) {
             return;

@@ -20,6 +20,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
@@ -55,6 +56,7 @@ public final class SwarmMachine implements AutoCloseable {
     private final Semaphore changes = new Semaphore(0);
     private @Nullable RoleProcess rendezvous;
     private @Nullable RoleProcess node;
+    private long standsByBytes;
     private volatile @Nullable String api;
     private volatile Runnable pipelineListener = () -> {};
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
@@ -343,10 +345,7 @@ public final class SwarmMachine implements AutoCloseable {
             roles.requireRunning();
             followRelays();
             if (!book.isOwner()) {
-                standBy(
-                        book.right() == Right.COORDINATE
-                                ? book.roster().charter().models()
-                                : List.of());
+                standBy(book.roster().charter());
             }
             changes.acquire();
         }
@@ -354,10 +353,13 @@ public final class SwarmMachine implements AutoCloseable {
         return left.await();
     }
 
-    private void standBy(List<String> models) throws IOException, InterruptedException {
-        if (List.copyOf(coordinators.keySet()).equals(models)) {
+    /** Starts and ends the coordinators. Their size tells a model from another one of the same name. */
+    private void standBy(Charter charter) throws IOException, InterruptedException {
+        List<String> models = book.right() == Right.COORDINATE ? charter.models() : List.of();
+        if (List.copyOf(coordinators.keySet()).equals(models) && standsByBytes == charter.modelBytes()) {
             return;
         }
+        standsByBytes = charter.modelBytes();
         for (RoleProcess coordinator : coordinators.values()) {
             roles.stop(coordinator);
         }

@@ -39,6 +39,9 @@ public final class MembershipVerticle extends VerticleBase {
     /** What a member tells the owner when it goes. */
     public static final Frame.Order LEAVING = new Frame.Order("{\"order\":\"leave\"}");
 
+    /** What a machine asks the owner when its hello is refused. Only a member gets an answer. */
+    private static final Frame.Order STANDING = new Frame.Order("{\"order\":\"standing\"}");
+
     private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
     private static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
@@ -142,7 +145,7 @@ public final class MembershipVerticle extends VerticleBase {
         return peers.connectAsGuest(
                         Frame.copy(InvitationCode.prefixOf(book.owner())),
                         book.roster().charter().addresses())
-                .compose(owner -> owner.ask(StreamKind.MEMBERS, book.news(), ASK_TIMEOUT)
+                .compose(owner -> owner.ask(StreamKind.MEMBERS, STANDING, ASK_TIMEOUT)
                         .onComplete(_ -> owner.close())
                         .transform(answer -> owner.id().equals(book.owner())
                                         && answer.cause() instanceof PeerRefusedException refused
@@ -192,6 +195,10 @@ public final class MembershipVerticle extends VerticleBase {
             case Frame.Order order
             when isOwnersKey() && peer.right() != Right.GUEST && order.equals(LEAVING) -> {
                 new SwarmOwner(book).letGo(peer.id());
+                return new Frame.Order("{}");
+            }
+            case Frame.Order order
+            when peer.right() != Right.GUEST && order.equals(STANDING) -> {
                 return new Frame.Order("{}");
             }
             default ->

@@ -87,6 +87,10 @@ public final class QuicEndpoint implements Peers {
     /** That others have made, whether their hello is done or not. */
     private static final int MAX_TAKEN = 1024;
 
+    /** Anybody who reaches the port can be a guest, so all guests together can claim no more than 64 MiB for frames. */
+    private static final int MAX_GUEST_STREAMS = 8;
+
+    private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
     private static final int MAX_ADDRESS_BOOK = 4096;
 
     private final VertxInternal vertx;
@@ -471,9 +475,9 @@ public final class QuicEndpoint implements Peers {
         return onLoop(() -> {
             for (QuicPeer peer : List.copyOf(connections)) {
                 try {
-                    if (peer.said().introduction().membership().hasRemaining()) {
-                        peer.admit(
-                                gate.judge(peer.id(), peer.said(), Greeting.remote(peer.connection()), peer.isGuest()));
+                    if (peer.right() != Right.GUEST
+                            && peer.said().introduction().membership().hasRemaining()) {
+                        peer.admit(gate.judge(peer.id(), peer.said(), Greeting.remote(peer.connection()), false));
                     }
                 } catch (PeerRefusedException refused) {
                     peer.admit(new Gate.Pass(Right.GUEST, false));
@@ -579,7 +583,7 @@ public final class QuicEndpoint implements Peers {
             Buffer rest = first.slice(1, first.length());
             QuicPeer peer = holder[0];
             if (peer == null) {
-                if (kind == StreamKind.CONTROL) {
+                if (kind == StreamKind.CONTROL && stream.id() == 0) {
                     greeting.readHello(connection, id, stream, rest, holder, timer);
                 } else {
                     stream.reset(0);
@@ -606,8 +610,17 @@ public final class QuicEndpoint implements Peers {
             stream.abort(0);
             return;
         }
+        boolean isStranger = peer.right() == Right.GUEST;
+        if (isStranger && peer.openStreams() >= MAX_GUEST_STREAMS) {
+            stream.reset(0);
+            stream.abort(0);
+            return;
+        }
         stream.pause();
         var frames = new QuicFrames(peer, kind, stream, acceptor.owner());
+        if (isStranger) {
+            frames.limit(MAX_GUEST_FRAME_BYTES);
+        }
         frames.begin(rest);
         acceptor.owner().runOnContext(_ -> acceptor.handler().accept(frames));
     }

@@ -77,6 +77,10 @@ final class QuicFrames implements FrameStream {
         stream.exceptionHandler(failure -> LOG.debug("stream {} of {}: {}", kind, peer, failure.toString()));
     }
 
+    void limit(int payloadBytes) {
+        decoder.limit(payloadBytes);
+    }
+
     /** Bytes that came together with the stream's kind; they are the first to be decoded. */
     void begin(Buffer bytes) {
         begun = bytes.length() == 0 ? null : bytes.copy();

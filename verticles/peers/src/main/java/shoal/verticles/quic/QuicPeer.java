@@ -202,6 +202,10 @@ final class QuicPeer implements PeerConnection {
         control = stream;
     }
 
+    int openStreams() {
+        return openStreams.get();
+    }
+
     void streamOpened() {
         openStreams.incrementAndGet();
     }

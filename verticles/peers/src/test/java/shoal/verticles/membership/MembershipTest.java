@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,6 +38,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -190,6 +192,29 @@ final class MembershipTest {
         new SwarmOwner(owner.book).remove("attic");
         start("attic").await(book -> book.right() == Right.GUEST);
         assertEquals(Optional.empty(), SwarmBook.open(directory.resolve("attic")));
+    }
+
+    @Test
+    void aGuestGetsNoRosterAndLittleMemory() throws Exception {
+        SwarmBook foreign = SwarmBook.found(directory.resolve("foreign"), CHARTER, "kitchen");
+        PeerConnection guest = start(foreign, foreign.ownerKey())
+                .peers
+                .connectAsGuest(owner.peers.bound())
+                .await();
+        Function<Frame, ErrorCode> refusal = question -> assertThrows(
+                        PeerRefusedException.class,
+                        () -> guest.ask(StreamKind.MEMBERS, question, BOUND).await())
+                .code();
+        assertEquals(ErrorCode.NOT_ALLOWED, refusal.apply(owner.book.news()));
+        assertNotEquals(
+                ErrorCode.NOT_ALLOWED,
+                refusal.apply(new Frame.Order(" ".repeat(9000))),
+                "it is dropped before it is read");
+        var closed = new CompletableFuture<Boolean>();
+        for (int i = 0; i < 9; i++) {
+            guest.open(StreamKind.MEMBERS).await().onFrame(_ -> {}).onClose(() -> closed.complete(true));
+        }
+        assertTrue(closed.get());
     }
 
     @Test
