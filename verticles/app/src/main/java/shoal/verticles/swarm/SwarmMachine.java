@@ -3,6 +3,7 @@ package shoal.verticles.swarm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
@@ -45,6 +47,7 @@ public final class SwarmMachine implements AutoCloseable {
     /** Each one stands in every invitation, and a role registers at eight at most. */
     public static final int MAX_NAMED_RELAYS = 3;
 
+    private static final String COORDINATOR_STORE = "coordinator";
     private static final int MEMBER_RELAYS = 3;
     private static final int MEASURED_TOKENS = 48;
 
@@ -58,7 +61,7 @@ public final class SwarmMachine implements AutoCloseable {
     private @Nullable RoleProcess node;
     private long standsByBytes;
     private volatile @Nullable String api;
-    private volatile Runnable pipelineListener = () -> {};
+    private volatile Consumer<String> pipelineListener = _ -> {};
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
     private final Departure left = new Departure();
 
@@ -107,6 +110,13 @@ public final class SwarmMachine implements AutoCloseable {
                         Stream.concat(Stream.of(seeds.toString()), shared.store().lookIn().stream())
                                 .toList()));
         Roster roster = book.roster();
+        var own = new ArrayList<>(List.of(book.machine().toHex()));
+        for (int i = 0; i < roster.charter().models().size(); i++) { // The first coordinator forwards to the others.
+            own.add(Identity.loadOrCreate(
+                            settings.store().resolve(COORDINATOR_STORE + i).resolve("identity.pem"))
+                    .nodeId()
+                    .toHex());
+        }
         for (String model : roster.charter().models()) {
             startCoordinator(model, reader -> {
                 reader.option("--mmproj", "coordinator.mmproj", projectors.getOrDefault(model, ProjectorNames.NONE));
@@ -114,10 +124,7 @@ public final class SwarmMachine implements AutoCloseable {
                     reader.set("coordinator.standby=true"); // The standby may be in the middle of answers.
                 }
                 if (roster.charter().isPrivate()) {
-                    reader.option(
-                            "--private",
-                            "coordinator.privateNodes",
-                            List.of(book.machine().toHex()));
+                    reader.option("--private", "coordinator.privateNodes", own);
                 }
             });
         }
@@ -193,7 +200,7 @@ public final class SwarmMachine implements AutoCloseable {
                 model,
                 start(
                         Role.COORDINATOR,
-                        "coordinator" + coordinators.size(),
+                        COORDINATOR_STORE + coordinators.size(),
                         0,
                         reader -> {
                             reader.option("MODEL", "coordinator.model", model);
@@ -202,7 +209,14 @@ public final class SwarmMachine implements AutoCloseable {
                             }
                             more.accept(reader);
                         },
-                        bus -> bus.listen(Addresses.SWARM_READY, _ -> pipelineListener.run())));
+                        bus -> {
+                            bus.listen(Addresses.SWARM_READY, _ -> pipelineListener.accept(""));
+                            bus.listen(Addresses.WAITING, news -> {
+                                if (!news.reason().isEmpty()) {
+                                    pipelineListener.accept(news.reason());
+                                }
+                            });
+                        }));
     }
 
     private RoleProcess start(Role role, String name, int port, Consumer<ProfileReader> more)
@@ -219,10 +233,6 @@ public final class SwarmMachine implements AutoCloseable {
                 role,
                 name,
                 reader -> {
-                    // Layers move only where one answer gets faster by it, unless the user asks for several nodes.
-                    if (shared.coordinator().nodes() == 1) {
-                        reader.set("coordinator.placedFor=1");
-                    }
                     settings.keys().accept(reader);
                     reader.option("--listen-addr", "quic.host", shared.quic().host())
                             .set("quic.port=" + port)
@@ -329,8 +339,8 @@ public final class SwarmMachine implements AutoCloseable {
         return Math.max(1, answer.tokens().size()) * 1e9 / (System.nanoTime() - begun);
     }
 
-    /** Calls the listener whenever one of this machine's coordinators has set up a pipeline. */
-    public void onPipeline(Runnable listener) {
+    /** Tells what one of this machine's coordinators waits for, or an empty text when it has set up a pipeline. */
+    public void onPipeline(Consumer<String> listener) {
         pipelineListener = listener;
     }
 

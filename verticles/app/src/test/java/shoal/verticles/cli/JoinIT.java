@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -83,19 +85,22 @@ final class JoinIT {
                             "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby +this machine.*attic – kitchen +direct .*"),
                     status);
 
-            var cellar = start("cellar", "join", code);
-            kitchen.awaitLine("cellar joined");
             try (var orders = new Orders(kitchen.home.resolve("models_cache/up"), "a test")) {
                 orders.give(Orders.order("status"));
                 Streams.UnderWay answers = atKitchen.begin(2);
                 answers.awaitAll();
                 orders.give(Orders.order("remove").put("member", "attic"));
                 assertEquals(expected, answers.texts());
+                JsonNode run = answers.told().getFirst().last().path("shoal");
+                assertTrue(
+                        run.path("recoveries").asInt() > 0 && run.path("exact").asBoolean(), run::toString);
             }
             assertEnds(attic, 1, "the owner of \"kitchen\" has removed this machine");
             assertEnds(start("attic", "join", code), 1, "shoal: the invitation was withdrawn");
 
-            kitchen.awaitLine("cellar now computes and stands by");
+            var cellar = start(
+                    "cellar", "join", code(program.run("kitchen", "invite").out()));
+            kitchen.awaitLine("cellar joined: it computes and stands by");
             try (var atCellar = new Streams(api(cellar), TOKENS)) {
                 atCellar.awaitSwarm(swarm -> names(swarm, "ready").contains("cellar"));
                 cellar.awaitLine("the whole model is here");
@@ -103,6 +108,7 @@ final class JoinIT {
                 assertEquals(expected, atCellar.begin(2).texts());
             }
         }
+
         String secret = code.substring(24, 38); // These characters lie within the ticket.
         for (Program.Running each : program.running()) {
             assertEquals(
@@ -114,8 +120,13 @@ final class JoinIT {
     @Test
     @Tag("slow")
     void aSwarmGoesOnAsItWas() throws Exception {
-        var kitchen = start("kitchen", "up", Program.MODEL.toString(), "--private");
-        kitchen.awaitLine("ready on this machine alone: ");
+        Path second = Files.copy(Program.MODEL, directory.resolve("tales.gguf"));
+        Files.write(second, new byte[32], StandardOpenOption.APPEND);
+        var kitchen = start("kitchen", "up", Program.MODEL.toString(), second.toString(), "--private");
+        kitchen.awaitLine("tales.gguf is ready on this machine alone: ");
+        try (var api = new Streams(api(kitchen), 5, false, "tales.gguf")) {
+            assertFalse(api.begin(1).texts().getFirst().isEmpty());
+        }
         String once = program.run("kitchen", "invite", "--right", "ask", "--uses", "1", "--json")
                 .json()
                 .path("code")

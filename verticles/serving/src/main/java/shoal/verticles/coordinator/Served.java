@@ -314,10 +314,15 @@ final class Served {
         return stages;
     }
 
-    /** One name for the orders of all stages. */
+    /** One name for the orders of all stages. Where they are alike, it does not depend on the cut. */
     private static String order(List<String> orders) {
         String order = orders.stream().distinct().count() == 1 ? orders.getFirst() : String.join(",", orders);
         return order.length() <= MAX_ORDER ? order : String.valueOf(order.hashCode());
+    }
+
+    /** @param before of each stage of the last pipeline; empty for none */
+    static boolean changesOrder(List<String> before, List<String> now) {
+        return !before.isEmpty() && !order(before).equals(order(now));
     }
 
     private void begin(Pipeline now, List<Result.TaskAccepted> accepted, boolean tried) {
@@ -329,7 +334,7 @@ final class Served {
         Map<Integer, CopiedPages> copies = new HashMap<>();
         List<String> before = orders;
         orders = accepted.stream().map(Result.TaskAccepted::order).toList();
-        if (!before.isEmpty() && !before.equals(orders)) {
+        if (changesOrder(before, orders)) {
             LOG.warn("stages took over that add numbers in another order; tokens may differ from here on");
             running.values().forEach(generation -> generation.exact = false);
         }

@@ -1,6 +1,8 @@
 package shoal.verticles.coordinator;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.wire.ActivationType.F16_SCALED;
 import static shoal.codec.wire.ActivationType.F32;
 
@@ -24,6 +26,12 @@ import shoal.codec.wire.ActivationType;
 import shoal.verticles.TinyModels;
 
 class PipelineTest {
+    @Test
+    void anotherNumberOfStagesKeepsAnAnswerExact() {
+        assertFalse(Served.changesOrder(List.of("cpu"), List.of("cpu", "cpu")));
+        assertTrue(Served.changesOrder(List.of("cpu", "gpu"), List.of("gpu", "cpu")));
+    }
+
     @Test
     void anOlderNodeSendsAndReceivesF32() {
         Set<ActivationType> all = Set.of(ActivationType.values());

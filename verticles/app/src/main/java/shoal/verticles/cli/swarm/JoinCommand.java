@@ -153,7 +153,8 @@ public final class JoinCommand implements Callable<Integer> {
             try {
                 machine.startAsMember(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
-                machine.onPipeline(() -> console.say("ready, and this machine coordinates"));
+                machine.onPipeline(waitsFor -> console.say(
+                        waitsFor.isEmpty() ? "ready, and this machine coordinates" : ErrorLine.printable(waitsFor)));
                 console.begin(machine.page());
                 if (!machine.run()) {
                     throw new IOException("the owner of \"" + name

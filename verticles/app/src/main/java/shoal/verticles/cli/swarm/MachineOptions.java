@@ -128,13 +128,17 @@ final class MachineOptions {
         }
     }
 
-    /** Keeps the terminal to what the user needs. Most relays that a member tries are addresses in other homes, so their silence is no news. */
+    /**
+     * Keeps the terminal to what the user needs. The consoles tell the pipeline's state in their own words, and most relays that a member
+     * tries are addresses in other homes, whose silence is no news.
+     */
     static void quiet() {
         if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
             ConsoleLog.setLevel("warn");
-            ((LoggerContext) LoggerFactory.getILoggerFactory())
-                    .getLogger("shoal.verticles.quic.Relays")
-                    .setLevel(Level.ERROR);
+            var log = (LoggerContext) LoggerFactory.getILoggerFactory();
+            for (String noisy : List.of("shoal.verticles.quic.Relays", "shoal.verticles.coordinator.UpkeepDriver")) {
+                log.getLogger(noisy).setLevel(Level.ERROR);
+            }
         }
     }
 

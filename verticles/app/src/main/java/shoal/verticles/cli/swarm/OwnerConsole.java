@@ -53,7 +53,7 @@ final class OwnerConsole {
     }
 
     void start() {
-        machine.onPipeline(news::release);
+        machine.onPipeline(_ -> news.release());
         book.onChange(news::release);
         Thread.ofPlatform().daemon().name("console").start(() -> {
             try {
@@ -117,7 +117,7 @@ final class OwnerConsole {
             String state = isReady
                     ? "ready on " + stages
                     : "not ready: " + model.path("reason").asString("").replaceFirst("^the swarm is not ready: ", "");
-            waitsForMachines |= !isReady && state.contains(" to join");
+            waitsForMachines |= !isReady && state.contains(" join");
             if (isReady) {
                 ready++;
             }
