@@ -48,24 +48,18 @@ final class Source {
 
     State state = State.APART;
 
-    @Nullable
-    Contact contact;
+    @Nullable Contact contact;
 
-    @Nullable
-    NodeId id;
+    @Nullable NodeId id;
 
-    @Nullable
-    PeerKey key;
+    @Nullable PeerKey key;
 
-    @Nullable
-    PeerConnection peer;
+    @Nullable PeerConnection peer;
 
-    @Nullable
-    FrameStream stream;
+    @Nullable FrameStream stream;
 
     /** Of a web server, what speaks for it while it is talked to. */
-    @Nullable
-    WebSeed seed;
+    @Nullable WebSeed seed;
 
     String lastWord = "not tried yet";
     long nextTryNanos;
@@ -78,11 +72,9 @@ final class Source {
     boolean joined;
 
     private static final class PieceBuffer {
-        @Nullable
-        ByteBuffer bytes;
+        @Nullable ByteBuffer bytes;
 
-        @Nullable
-        Lease lease;
+        @Nullable Lease lease;
 
         void set(ByteBuffer newBytes, @Nullable Lease newLease) {
             release();

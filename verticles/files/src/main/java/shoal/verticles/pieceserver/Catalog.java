@@ -231,8 +231,7 @@ final class Catalog {
     }
 
     /** By pieces root or info-hash, if it has been taken up. */
-    @Nullable
-    Seeded known(Hash256 hash) {
+    @Nullable Seeded known(Hash256 hash) {
         Seeded file = seeded.get(hash);
         return file != null
                 ? file
@@ -243,8 +242,7 @@ final class Catalog {
     }
 
     /** By pieces root. */
-    @Nullable
-    Seeded at(Hash256 root) {
+    @Nullable Seeded at(Hash256 root) {
         return seeded.get(root);
     }
 

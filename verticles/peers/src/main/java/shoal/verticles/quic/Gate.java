@@ -77,8 +77,7 @@ final class Gate {
     }
 
     /** The reading of our secret that the peer has proven to know, or null. */
-    @Nullable
-    ClusterSecret provenBy(Hash256 proof, NodeId peer) {
+    @Nullable ClusterSecret provenBy(Hash256 proof, NodeId peer) {
         ClusterSecret secret = settings.secret();
         return secret == null
                 ? null

@@ -82,8 +82,7 @@ final class Pictures {
     }
 
     /** Starts on the pictures whose vectors are not here; null if there is no room for them now. */
-    @Nullable
-    Held hold(PictureChat chat) {
+    @Nullable Held hold(PictureChat chat) {
         ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
         ProjectorConfig config = projector.config();
         PicturePrompt prompt = chat.prompt();

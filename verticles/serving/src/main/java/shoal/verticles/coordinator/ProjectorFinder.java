@@ -46,8 +46,7 @@ final class ProjectorFinder {
         this.profile = profile;
     }
 
-    @Nullable
-    Found found() {
+    @Nullable Found found() {
         return found;
     }
 
