@@ -42,6 +42,9 @@ final class Routing {
     private LongConsumer onCheck = _ -> {};
     private boolean onLoopback;
     private boolean closed;
+    private @Nullable LastSender lastSender;
+
+    private record LastSender(InetSocketAddress address, Route route) {}
 
     Routing(QuicEndpoint endpoint, ContextInternal loop, QuicEndpoint.Settings settings, Greeting greeting) {
         this.endpoint = endpoint;
@@ -68,7 +71,7 @@ final class Routing {
                 Mark to = Datagram.mark(datagram);
                 boolean toDialler = (Datagram.link(datagram) & 1) == 0;
                 if ((toDialler || to.equals(mark)) && !Ip.isAlias(sender)) {
-                    links.received(datagram, new Route.Direct(Ip.endpoint(sender)), null);
+                    links.received(datagram, routeFrom(sender), null);
                 }
             }
             case Datagram.SEND, Datagram.BIND -> {
@@ -82,6 +85,16 @@ final class Routing {
             case Datagram.CHECK -> underlay.onLoop(() -> onCheck.accept(Datagram.ticket(datagram)));
             default -> {} // of a later version, or noise
         }
+    }
+
+    /** Datagrams come in bursts from one sender, and writing its address as text for each would cost more than the copy. */
+    private Route routeFrom(InetSocketAddress sender) {
+        LastSender last = lastSender;
+        if (last == null || !last.address().equals(sender)) {
+            last = new LastSender(sender, new Route.Direct(Ip.endpoint(sender)));
+            lastSender = last;
+        }
+        return last.route();
     }
 
     private void fromRelay(byte type, ByteBuf datagram) {
