@@ -90,16 +90,24 @@ class RelayTest {
         assertEquals(List.of(), await(relay.connected()), "registrations are no peers of the relay");
     }
 
-    /** The route carries small probes only, so each large packet goes in two halves. */
+    /** QUIC has found its packet size on the first route, and does not look again. */
     @Test
-    void aNarrowRouteCarriesBulk() throws Exception {
-        QuicEndpoint relay = homes.relay();
+    void aTransferGoesOnWhenItMovesToANarrowerRoute() throws Exception {
+        QuicEndpoint wide = homes.relay();
+        QuicEndpoint narrow = homes.relay();
+        firewall(narrow).passes = packet -> packet.content().readableBytes() <= 1232;
         QuicEndpoint a = homes.open(Identity.create(), "0.0.0.0", Role.NODE, null, null);
         QuicEndpoint b = homes.open(Identity.create(), "0.0.0.0", Role.NODE, null, null);
-        shutIn(a, relay);
-        shutIn(b, relay);
-        firewall(relay).passes = packet -> packet.content().readableBytes() <= 1232;
-        fetch(await(a.connect(b.nodeId())), b, 2, () -> {});
+        shutIn(a, wide, narrow);
+        firewall(b).passes = from(wide, narrow);
+        register(b, wide);
+        Homes.Firewall ofWide = firewall(wide);
+        PeerConnection peer = await(a.connect(b.nodeId()));
+        fetch(peer, b, 4, () -> {
+            b.useRelays(List.of(wide.bound(), narrow.bound()));
+            ofWide.passes = _ -> false;
+        });
+        assertEquals(narrow.bound(), peer.way().relay());
     }
 
     @Test
