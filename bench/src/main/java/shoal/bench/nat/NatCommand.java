@@ -43,6 +43,13 @@ public final class NatCommand extends BenchCommand {
     private List<String> parts = List.of();
 
     @Option(
+            names = "--owners",
+            paramLabel = "KIND",
+            split = ",",
+            description = "For the part tokens: run shoal up only behind these of the routers.")
+    private List<String> owners = List.of();
+
+    @Option(
             names = "--delay",
             paramLabel = "MS",
             defaultValue = "20",
@@ -52,6 +59,9 @@ public final class NatCommand extends BenchCommand {
     @Override
     protected Report measure() throws IOException, InterruptedException, ExecutionException {
         List<Router> routers = kinds.stream().map(Router::of).distinct().toList();
+        if (!kinds.containsAll(owners)) {
+            throw new IllegalArgumentException("--owners has " + owners + ", allowed are " + kinds + ".");
+        }
         if (delayMillis < 0 || delayMillis > 500) {
             throw new IllegalArgumentException("--delay is " + delayMillis + ", allowed is 0..500.");
         }
@@ -115,11 +125,13 @@ public final class NatCommand extends BenchCommand {
         report.note("forgets: the longest silence between answers to beats, which go out every 100 ms");
     }
 
-    private static void firstTokens(
-            Tokens tokens, List<Router> routers, Map<List<Router>, List<Object>> rows, Report report)
+    private void firstTokens(Tokens tokens, List<Router> routers, Map<List<Router>, List<Object>> rows, Report report)
             throws IOException, InterruptedException {
         List<Integer> joiners = IntStream.range(0, routers.size()).boxed().toList();
         for (int to = 0; to < routers.size(); to++) {
+            if (!owners.isEmpty() && !owners.contains(routers.get(to).toString())) {
+                continue;
+            }
             progress("joining a swarm behind the router '" + routers.get(to) + "'");
             List<Tokens.First> firsts = tokens.first(routers.size() + to, joiners);
             for (int from : joiners) {
