@@ -72,6 +72,9 @@ final class OrderDesk extends VerticleBase {
 
     /** Others take the layers over first, so that no answer waits. Completes with whether the owner has heard of it. */
     private Future<Boolean> leave() {
+        if (book.isOwner()) {
+            return Future.failedFuture("the owner cannot leave its swarm.");
+        }
         departure.begin();
         return node.bus()
                 .ask(Addresses.LEAVE, new Local.Leave())

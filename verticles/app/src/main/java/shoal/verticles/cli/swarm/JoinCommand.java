@@ -25,9 +25,9 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.store.ModelSplitter;
 import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.MemberMachine;
 import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.Redemption;
-import shoal.verticles.swarm.SwarmMachine;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
 @Command(
@@ -149,13 +149,13 @@ public final class JoinCommand implements Callable<Integer> {
                 () -> console.say(
                         "handing over; a second Ctrl-C ends it at once. This machine stays a member: shoal join starts it again."));
         String name = book.roster().charter().name();
-        try (var machine = new SwarmMachine(settings, book)) {
+        try (var machine = new MemberMachine(settings, book)) {
             try {
-                machine.startAsMember(
+                String page = machine.start(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
                 machine.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty() ? "ready, and this machine coordinates" : ErrorLine.printable(waitsFor)));
-                console.begin(machine.page());
+                console.begin(page);
                 if (!machine.run()) {
                     throw new IOException("the owner of \"" + name
                             + "\" has removed this machine. It can join again with a new invitation.");

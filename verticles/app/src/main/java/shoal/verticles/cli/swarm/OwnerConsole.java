@@ -21,8 +21,8 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.swarm.OwnerMachine;
 import shoal.verticles.swarm.Reach;
-import shoal.verticles.swarm.SwarmMachine;
 import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 
@@ -33,7 +33,7 @@ final class OwnerConsole {
 
     private static final Duration POLL = Duration.ofSeconds(1);
 
-    private final SwarmMachine machine;
+    private final OwnerMachine machine;
     private final SwarmBook book;
     private final SwarmView view;
     private final boolean invites;
@@ -44,7 +44,7 @@ final class OwnerConsole {
     private boolean saidPage;
     private boolean waitsForMachines;
 
-    OwnerConsole(SwarmMachine machine, SwarmBook book, boolean invites) {
+    OwnerConsole(OwnerMachine machine, SwarmBook book, boolean invites) {
         this.machine = machine;
         this.book = book;
         this.invites = invites;
@@ -53,7 +53,7 @@ final class OwnerConsole {
     }
 
     void start() {
-        machine.onPipeline(_ -> news.release());
+        machine.onPipeline(news::release);
         book.onChange(news::release);
         Thread.ofPlatform().daemon().name("console").start(() -> {
             try {

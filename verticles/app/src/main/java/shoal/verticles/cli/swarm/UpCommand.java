@@ -24,7 +24,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.swarm.MachineSettings;
-import shoal.verticles.swarm.SwarmMachine;
+import shoal.verticles.swarm.OwnerMachine;
 
 /** Starts a swarm from models: a rendezvous, a node, and a coordinator for each model, all in one process. */
 @Command(
@@ -87,11 +87,11 @@ public final class UpCommand implements Callable<Integer> {
                     ? SwarmBook.open(settings.store()).orElseThrow()
                     : SwarmBook.found(settings.store(), charter, settings.machineName());
             new SwarmOwner(book).amend(_ -> charter);
-            try (var machine = new SwarmMachine(settings, book)) {
+            try (var machine = new OwnerMachine(settings, book)) {
                 try {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");
-                    machine.startAsOwner(seeds.folder(), seeds.projectors(), !withoutPortMapping);
+                    machine.start(seeds.folder(), seeds.projectors(), !withoutPortMapping);
                     new OwnerConsole(machine, book, !withoutInvitation).start();
                     machine.run();
                 } finally {
@@ -108,9 +108,9 @@ public final class UpCommand implements Callable<Integer> {
                         settings.profile().relay().relays().stream())
                 .distinct()
                 .toList();
-        if (named.size() > SwarmMachine.MAX_NAMED_RELAYS) {
+        if (named.size() > OwnerMachine.MAX_NAMED_RELAYS) {
             throw new ProfileException(
-                    named.size() + " relays are named, allowed are " + SwarmMachine.MAX_NAMED_RELAYS + ".");
+                    named.size() + " relays are named, allowed are " + OwnerMachine.MAX_NAMED_RELAYS + ".");
         }
         return named;
     }

@@ -1,0 +1,105 @@
+package shoal.verticles.swarm;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Profile;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.SwarmBook;
+
+/** What {@code shoal join} runs: a node, and coordinators for as long as the roster makes this machine the standby. */
+public final class MemberMachine implements AutoCloseable {
+    private final MachineSettings settings;
+    private final SwarmBook book;
+    private final MachineRoles roles;
+    private final Departure departure = new Departure();
+    private long standsByBytes;
+
+    public MemberMachine(MachineSettings settings, SwarmBook book) {
+        this.settings = settings;
+        this.book = book;
+        roles = new MachineRoles(settings, book);
+    }
+
+    /**
+     * @param listener gets the node's bus before anybody can give it work
+     * @param mirrored is told when the machine has the whole models, if it is to fetch them
+     * @return the page's address, or null on a machine that may not ask
+     */
+    public @Nullable String start(Consumer<CommandBus> listener, Runnable mirrored)
+            throws IOException, InterruptedException {
+        Profile shared = settings.profile();
+        boolean reachable =
+                book.roster().member(book.machine()).filter(Member::reachable).isPresent();
+        RoleProcess started = roles.startNode(
+                reader -> reader.option("the roster", "bootstrap", bootstraps(Stream.of(book.owner())))
+                        .set("relay.serve="
+                                + Objects.requireNonNullElse(shared.relay().serve(), reachable))
+                        .set("cluster.drainSeconds=" + shared.cluster().drainSeconds()),
+                listener);
+        RoleProcess.Running node = started.running();
+        String page = MachineRoles.page(started);
+        node.deploy(new ModelMirror(node.peers(), node.bus(), book, mirrored));
+        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure));
+        return page;
+    }
+
+    /** The standby stands in for the rendezvous too, so it is everybody's last bootstrap. */
+    private List<String> bootstraps(Stream<NodeId> first) {
+        Stream<NodeId> standby =
+                book.roster().standby().map(Member::id).filter(id -> !id.equals(book.machine())).stream();
+        return Stream.concat(first, standby)
+                .map(id -> Endpoint.of(id).toString())
+                .toList();
+    }
+
+    /** While this machine coordinates, tells what requests wait for, or an empty text when a pipeline stands. */
+    public void onPipeline(Consumer<String> listener) {
+        roles.onPipeline(listener);
+    }
+
+    /**
+     * Follows the roster until the membership ends.
+     *
+     * @return whether this machine left by its user's will; else it was removed
+     * @throws IOException if a role fails
+     */
+    public boolean run() throws IOException, InterruptedException {
+        while (book.right() != Right.GUEST) {
+            standBy(book.roster().charter());
+            roles.awaitChange();
+        }
+        book.end();
+        return departure.await();
+    }
+
+    /** Starts and ends the coordinators. The size tells a model from another one of the same name. */
+    private void standBy(Charter charter) throws IOException, InterruptedException {
+        List<String> models = book.right() == Right.COORDINATE ? charter.models() : List.of();
+        if (List.copyOf(roles.coordinators().keySet()).equals(models) && standsByBytes == charter.modelBytes()) {
+            return;
+        }
+        standsByBytes = charter.modelBytes();
+        roles.stopCoordinators();
+        for (String model : models) {
+            roles.startCoordinator(
+                    model,
+                    reader -> reader.set("coordinator.standby=true")
+                            .option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine()))));
+        }
+    }
+
+    @Override
+    public void close() {
+        roles.close();
+    }
+}

@@ -1,0 +1,190 @@
+package shoal.verticles.swarm;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalDouble;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.base.Endpoint;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.member.Roster;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.peer.Peers;
+
+/** What {@code shoal up} runs: a rendezvous, a node, and a coordinator for each model. */
+public final class OwnerMachine implements AutoCloseable {
+    /** Each one stands in every invitation, and a role registers at eight at most. */
+    public static final int MAX_NAMED_RELAYS = 3;
+
+    private static final int MEASURED_TOKENS = 48;
+
+    private final MachineSettings settings;
+    private final SwarmBook book;
+    private final MachineRoles roles;
+    private CompletableFuture<String> router = CompletableFuture.completedFuture("");
+    private @Nullable Peers rendezvous;
+    private @Nullable SwarmView view;
+
+    public OwnerMachine(MachineSettings settings, SwarmBook book) {
+        this.settings = settings;
+        this.book = book;
+        roles = new MachineRoles(settings, book);
+    }
+
+    /**
+     * @param seeds the folder with the files of the charter's models
+     * @param projectors the name of a model's projector in it, by the model's name
+     * @param mapsPort whether to ask the router for a port
+     */
+    public void start(Path seeds, Map<String, String> projectors, boolean mapsPort)
+            throws IOException, InterruptedException {
+        startRendezvous(seeds, mapsPort);
+        List<String> lookIn = Stream.concat(Stream.of(seeds.toString()), settings.profile().store().lookIn().stream())
+                .toList();
+        RoleProcess.Running node = roles.startNode(reader -> reader.option("MODEL", "store.lookIn", lookIn), _ -> {})
+                .running();
+        Roster roster = book.roster();
+        List<String> ownIds = ownIds(roster.charter().models().size());
+        for (String model : roster.charter().models()) {
+            roles.startCoordinator(model, reader -> {
+                reader.option("--mmproj", "coordinator.mmproj", projectors.getOrDefault(model, ProjectorNames.NONE));
+                if (roster.standby().isPresent()) {
+                    reader.set("coordinator.standby=true"); // The standby may be in the middle of answers.
+                }
+                if (roster.charter().isPrivate()) {
+                    reader.option("--private", "coordinator.privateNodes", ownIds);
+                }
+            });
+        }
+        view = new SwarmView(node, book, page());
+        node.deploy(new OrderDesk(node, book, view, new Departure()));
+    }
+
+    private void startRendezvous(Path seeds, boolean mapsPort) throws IOException, InterruptedException {
+        int port = settings.rendezvousPort();
+        List<Endpoint> inside = settings.addresses(port);
+        new SwarmOwner(book).amend(charter -> charter.withAddresses(inside));
+        Peers peers = roles.startRendezvous(
+                        port, reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()))
+                .running()
+                .peers();
+        rendezvous = peers;
+        Executor ownThread =
+                task -> Thread.ofPlatform().daemon().name("home network").start(task);
+        if (mapsPort) {
+            router = CompletableFuture.supplyAsync(
+                    () -> HomeNetwork.openPort(settings, port, outside -> opened(peers, outside, inside)), ownThread);
+        }
+        ownThread.execute(() -> HomeNetwork.announce(settings, book, port));
+    }
+
+    private void opened(Peers peers, Endpoint outside, List<Endpoint> inside) {
+        List<Endpoint> all = Stream.concat(Stream.of(outside), inside.stream()).toList();
+        peers.advertise(all);
+        try {
+            new SwarmOwner(book).amend(charter -> charter.withAddresses(all));
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
+        }
+    }
+
+    /** The node's id, and those of the coordinators, since the first of these forwards text to the others. */
+    private List<String> ownIds(int coordinators) throws IOException {
+        var ids = new ArrayList<>(List.of(book.machine().toHex()));
+        for (int i = 0; i < coordinators; i++) {
+            Path key =
+                    settings.store().resolve(MachineRoles.coordinatorStore(i)).resolve("identity.pem");
+            ids.add(Identity.loadOrCreate(key).nodeId().toHex());
+        }
+        return ids;
+    }
+
+    public String page() {
+        return Objects.requireNonNull(
+                MachineRoles.page(roles.coordinators().firstEntry().getValue()));
+    }
+
+    /** Where a node with a profile joins from this machine. */
+    public Endpoint bootstrap() {
+        return roles.bootstrap();
+    }
+
+    public SwarmView view() {
+        return Objects.requireNonNull(view, "it has not started");
+    }
+
+    /** Waits for the router, and returns a clause on what it did; empty if it was not asked. */
+    public String router() {
+        return router.join();
+    }
+
+    /** Why each of the named relays that cannot be used fails. It blocks until all have been tried. */
+    public List<String> relayTroubles() {
+        Peers peers = Objects.requireNonNull(rendezvous, "it has not started");
+        return roles.namedRelays()
+                .map(relay -> Blocking.await(peers.awaitRelay(relay)
+                        .map("")
+                        .otherwise(failure ->
+                                "The relay " + relay + " cannot be used, and is tried again: " + failure.getMessage())))
+                .filter(trouble -> !trouble.isEmpty())
+                .toList();
+    }
+
+    /**
+     * Times a short answer, for a few seconds at most where a token takes less than one. It blocks.
+     *
+     * @return tokens a second; empty for a model that generates nothing, or that another machine coordinates
+     */
+    public OptionalDouble measure(String model) {
+        RoleProcess coordinator = roles.coordinators().get(model);
+        if (coordinator == null) {
+            return OptionalDouble.empty();
+        }
+        try {
+            CommandBus bus = coordinator.running().bus();
+            return OptionalDouble.of(rate(bus, (int) Math.clamp(4 * rate(bus, 1), 3, MEASURED_TOKENS)));
+        } catch (CommandBus.LocalFailure cannot) {
+            return OptionalDouble.empty();
+        }
+    }
+
+    private static double rate(CommandBus bus, int tokens) {
+        long begun = System.nanoTime();
+        Result.Generated answer = Blocking.await(
+                bus.ask(Addresses.GENERATE, new Command.Generate("Once upon a time", tokens, Sampling.GREEDY)));
+        return Math.max(1, answer.tokens().size()) * 1e9 / (System.nanoTime() - begun);
+    }
+
+    /** Calls the listener when a pipeline stands anew, or requests begin to wait. */
+    public void onPipeline(Runnable listener) {
+        roles.onPipeline(_ -> listener.run());
+    }
+
+    /** Returns only by the failure of a role. */
+    public void run() throws IOException, InterruptedException {
+        while (true) {
+            roles.awaitChange();
+        }
+    }
+
+    @Override
+    public void close() {
+        roles.close();
+    }
+}
