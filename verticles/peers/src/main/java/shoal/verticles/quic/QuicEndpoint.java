@@ -28,13 +28,13 @@ import java.net.UnknownHostException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -99,7 +99,7 @@ public final class QuicEndpoint implements Peers {
     private final Patience patience;
     private final int maxTaken;
     private final ContextInternal loop;
-    private final Map<StreamKind, Acceptor> acceptors = new EnumMap<>(StreamKind.class);
+    private final Map<StreamKind, Acceptor> acceptors = new ConcurrentHashMap<>();
     private final Map<NodeId, QuicPeer> peers = new HashMap<>();
     private final Set<QuicPeer> connections = new HashSet<>();
     private final Set<QuicPeer> fromBeforeSleep = new HashSet<>();
@@ -403,12 +403,10 @@ public final class QuicEndpoint implements Peers {
 
     @Override
     public void onStream(StreamKind kind, Consumer<FrameStream> handler) {
-        Context owner = vertx.getOrCreateContext();
-        loop.runOnContext(_ -> {
-            if (acceptors.putIfAbsent(kind, new Acceptor(owner, handler)) != null) {
-                throw new IllegalStateException("streams of kind " + kind + " are taken already");
-            }
-        });
+        // A task on the loop could run after a stream that the peer opens once this call has returned.
+        if (acceptors.putIfAbsent(kind, new Acceptor(vertx.getOrCreateContext(), handler)) != null) {
+            throw new IllegalStateException("streams of kind " + kind + " are taken already");
+        }
     }
 
     @Override
