@@ -43,7 +43,7 @@ final class ProfileRecords {
         if (type == String.class) {
             return node.asString();
         }
-        if (type == boolean.class) {
+        if (type == boolean.class || type == Boolean.class) {
             return node.asBoolean();
         }
         if (type == int.class || type == Integer.class) {

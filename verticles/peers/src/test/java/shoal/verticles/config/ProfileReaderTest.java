@@ -11,12 +11,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 class ProfileReaderTest {
     private final List<String> warnings = new ArrayList<>();
@@ -33,6 +36,31 @@ class ProfileReaderTest {
         assertEquals(role, profile.role());
         assertTrue(profile.quic().isLoopback());
         assertNull(profile.cluster().host(), "the bus follows --listen-addr");
+    }
+
+    /** The defaults alone never show whether such a key's value fits its record. */
+    @Test
+    void everyKeyThatIsNullAtFirstTakesAValue() throws IOException {
+        JsonNode schema = JsonMapper.shared()
+                .readTree(Files.readString(Path.of(System.getProperty("shoal.repository"), "config/schema.json")));
+        var tried = new ArrayList<String>();
+        schema.path("properties")
+                .properties()
+                .forEach(section -> section.getValue()
+                        .path("properties")
+                        .properties()
+                        .forEach(key -> {
+                            if (key.getValue().path("default").isNull()) {
+                                String value = Map.of("boolean", "true", "integer", "1", "string", "x")
+                                        .get(key.getValue().path("type").path(0).asString());
+                                String assignment = section.getKey() + "." + key.getKey() + "=" + value;
+                                var reader =
+                                        new ProfileReader().set("shard.total=2").set(assignment);
+                                assertTrue(reader.read().toString().contains(key.getKey() + "=" + value), assignment);
+                                tried.add(assignment);
+                            }
+                        }));
+        assertTrue(tried.contains("relay.serve=true"), tried::toString);
     }
 
     @Test
