@@ -13,7 +13,9 @@ const GAP = 0.06;
  * @param {Swarm} swarm
  * @param {(node: string) => string} hue
  */
-export function ring({ layers, stages, links, coordinator }, hue) {
+export function ring({ layers, stages, links, coordinator, nodes }, hue) {
+  /** @param {string} id */
+  const label = (id) => [...(nodes.find((each) => each.id === id)?.name || id.slice(0, 4))].slice(0, 6).join("");
   /** @param {number} layer */
   const turn = (layer) => GAP + ((1 - 2 * GAP) * layer) / layers;
   const stops = [0, ...stages.map(({ layers: [first, last] }) => turn((first + last + 1) / 2)), 1];
@@ -25,24 +27,26 @@ export function ring({ layers, stages, links, coordinator }, hue) {
       return arc("layer", owner ? hue(owner.node) : "", LAYER_RADIUS, turn(layer + 0.1), turn(layer + 0.9));
     }),
     ...links.map((link, i) => arc("link", hue(link.from), PATH_RADIUS, stops[i], stops[i + 1])),
-    machine(coordinator, hue(coordinator), 0, MACHINE_RADIUS),
-    ...stages.map(({ node }, i) => machine(node, hue(node), stops[i + 1], Math.min(MACHINE_RADIUS, 0.9 * room(i + 1)))),
+    machine(label(coordinator), hue(coordinator), 0, MACHINE_RADIUS),
+    ...stages.map(({ node }, i) =>
+      machine(label(node), hue(node), stops[i + 1], Math.min(MACHINE_RADIUS, 0.9 * room(i + 1))),
+    ),
   ];
 }
 
 /**
- * @param {string} id
+ * @param {string} label
  * @param {string} hue
  * @param {number} turn
  * @param {number} radius
  */
-function machine(id, hue, turn, radius) {
+function machine(label, hue, turn, radius) {
   const transform = `translate(${point(PATH_RADIUS, turn)}) scale(${radius / MACHINE_RADIUS})`;
   return shape(
     "g",
     { transform, "data-hue": hue },
     shape("circle", { r: String(MACHINE_RADIUS) }),
-    shape("text", {}, id.slice(0, 4)),
+    shape("text", {}, label),
   );
 }
 

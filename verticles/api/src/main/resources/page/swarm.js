@@ -78,7 +78,7 @@ function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
       "small",
       {},
       dotted(
-        ranges.length ? `layers ${ranges.map((range) => range.join("–")).join(", ")}` : "no layers yet",
+        ranges.length ? `layers ${ranges.map((range) => [...new Set(range)].join("–")).join(", ")}` : "no layers yet",
         busy && `${rounded(stages[0].tokens_per_second)} tokens/s`,
         busy && `${Math.round(100 * busy)} % busy`,
       ),
