@@ -48,9 +48,7 @@ record HubAddress(String repository, String revision, String path, String tag) {
      */
     static @Nullable HubAddress parse(String text, String endpoint) {
         String name = LinkText.clean(text);
-        Matcher host = Pattern.compile("(?i)hf://(models/)?|(https?://)?((www\\.)?(hf|huggingface)\\.co|"
-                        + Pattern.quote(endpoint.replaceFirst("^\\w+://", "")) + ")(/|$)")
-                .matcher(name);
+        Matcher host = host(name, endpoint);
         if (host.lookingAt()) {
             return parseBehindHost(name, name.substring(host.end()));
         }
@@ -60,6 +58,18 @@ record HubAddress(String repository, String revision, String path, String tag) {
                             + " is not on the hub. Download a file with 'shoal fetch URL', or set HF_ENDPOINT if that server is a mirror.");
         }
         return BARE.matcher(name).matches() ? parseBehindHost(name, name) : null;
+    }
+
+    /** Whether the text is a web address of another server than the hub. */
+    static boolean isElsewhere(String text, String endpoint) {
+        String name = LinkText.clean(text);
+        return name.matches("(?i)https?://.*") && !host(name, endpoint).lookingAt();
+    }
+
+    private static Matcher host(String name, String endpoint) {
+        return Pattern.compile("(?i)hf://(models/)?|(https?://)?((www\\.)?(hf|huggingface)\\.co|"
+                        + Pattern.quote(endpoint.replaceFirst("^\\w+://", "")) + ")(/|$)")
+                .matcher(name);
     }
 
     private static HubAddress parseBehindHost(String name, String rest) {

@@ -50,6 +50,11 @@ public final class ModelResolver {
         this.sleeper = sleeper;
     }
 
+    /** Whether the name is a web address that is not the hub's, which {@link #resolve} refuses. */
+    public boolean isElsewhere(String name) {
+        return HubAddress.isElsewhere(name, settings.endpoint());
+    }
+
     /**
      * Downloads and converts as needed.
      *

@@ -22,11 +22,11 @@ public final class Models {
     /** The help text of an option that takes a model. */
     public static final String HELP =
             "A GGUF file, a folder or hf.co/OWNER/REPO (both may end in a type such as :Q4_K_M),"
-                    + " a magnet link, or a name from 'shoal ls --all'.";
+                    + " a file's web address, a magnet link, or a name from 'shoal ls --all'.";
 
     private Models() {}
 
-    /** As {@link ModelResolver#resolve}, and also for magnet links and names in the store. */
+    /** As {@link ModelResolver#resolve}, and also for web addresses, magnet links and names in the store. */
     public static Path resolve(String name) throws IOException {
         return resolve(name, System.getenv());
     }
@@ -36,9 +36,13 @@ public final class Models {
             if (MagnetLink.isMeant(name)) {
                 return new MagnetModel(name, environment).resolve(display.bar);
             }
+            var resolver = new ModelResolver(environment, display);
+            if (resolver.isElsewhere(name)) {
+                return WebModel.resolve(name, environment, display.bar);
+            }
             boolean mayBeStored = !name.contains("/") && !new File(name).exists();
             Path stored = mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
-            return stored != null ? stored : new ModelResolver(environment, display).resolve(name);
+            return stored != null ? stored : resolver.resolve(name);
         }
     }
 
@@ -65,9 +69,10 @@ public final class Models {
     /** As {@link ModelResolver#projectors}. */
     public static List<Path> projectors(String name, Path model) throws IOException {
         try (var display = new Display()) {
-            return MagnetLink.isMeant(name)
+            var resolver = new ModelResolver(System.getenv(), display);
+            return MagnetLink.isMeant(name) || resolver.isElsewhere(name)
                     ? ModelResolver.projectorsBeside(model)
-                    : new ModelResolver(System.getenv(), display).projectors(name, model);
+                    : resolver.projectors(name, model);
         }
     }
 

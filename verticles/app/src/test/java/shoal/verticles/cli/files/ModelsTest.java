@@ -1,10 +1,13 @@
 package shoal.verticles.cli.files;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -60,6 +63,32 @@ final class ModelsTest {
         write(path + "-00001-of-00002.gguf", "GGUF");
         assertEquals(List.of(name), listed().stream().map(LibraryModel::name).toList());
         assertTrue(Files.isSameFile(file, Models.resolve(name, environment)));
+    }
+
+    @Test
+    void aWebAddressIsDownloadedOnce() throws IOException {
+        byte[] model = Files.readAllBytes(Path.of(
+                System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf"));
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/m.gguf", exchange -> {
+            exchange.sendResponseHeaders(200, model.length);
+            exchange.getResponseBody().write(model);
+            exchange.close();
+        });
+        server.start();
+        String address = "http://127.0.0.1:" + server.getAddress().getPort() + "/m.gguf";
+        Path file;
+        try {
+            file = Models.resolve(address, environment);
+            String said = assertThrows(
+                            IOException.class, () -> Models.resolve(address.replace("/m.", "/other."), environment))
+                    .getMessage();
+            assertTrue(said.contains("404"), said);
+        } finally {
+            server.stop(0);
+        }
+        assertArrayEquals(model, Files.readAllBytes(file));
+        assertEquals(file, Models.resolve(" <" + address + ">", environment));
     }
 
     @Test
