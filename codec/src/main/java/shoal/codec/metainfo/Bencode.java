@@ -127,6 +127,21 @@ public sealed interface Bencode {
         return value;
     }
 
+    /** A value, and the index of the byte behind it. */
+    record Prefix(Bencode value, int end) {}
+
+    /**
+     * Reads one value from offset on, as other programs write it: its keys need not be sorted, and more bytes may follow.
+     *
+     * @throws MalformedException if no whole value stands there
+     */
+    static Prefix parsePrefix(byte[] bytes, int offset) {
+        var parser = new Parser(bytes);
+        parser.position = offset;
+        parser.sorted = false;
+        return new Prefix(parser.value(1), parser.position);
+    }
+
     /** The one form that this value has. */
     default byte[] encode() {
         var out = new ByteWriter();
@@ -164,6 +179,7 @@ public sealed interface Bencode {
         private final byte[] bytes;
         private int position;
         private int values;
+        private boolean sorted = true;
 
         private Parser(byte[] bytes) {
             this.bytes = bytes;
@@ -203,7 +219,7 @@ public sealed interface Bencode {
             while (peek() != 'e') {
                 int start = position;
                 String key = string();
-                if (!entries.isEmpty() && entries.lastKey().compareTo(key) >= 0) {
+                if (sorted ? !entries.isEmpty() && entries.lastKey().compareTo(key) >= 0 : entries.containsKey(key)) {
                     throw new MalformedException(
                             "bencoded keys are not sorted, or one is there twice, at byte " + start);
                 }

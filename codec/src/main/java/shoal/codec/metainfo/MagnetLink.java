@@ -76,7 +76,7 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
     }
 
     /** The encoded values of a key and of its numbered forms, such as {@code xt.1}. */
-    private static List<String> values(String pasted, String key) {
+    static List<String> values(String pasted, String key) {
         if (pasted.length() > MAX_CHARACTERS) {
             throw new MalformedException(
                     "magnet link has " + pasted.length() + " characters, allowed 1.." + MAX_CHARACTERS);
@@ -92,7 +92,7 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
                 .toList();
     }
 
-    private static Stream<Endpoint> peer(String value) {
+    static Stream<Endpoint> peer(String value) {
         try {
             return Stream.of(Endpoint.parse(LinkText.decode(value).strip()));
         } catch (MalformedException unreadable) {
@@ -100,7 +100,7 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
         }
     }
 
-    private static String encode(String value) {
+    static String encode(String value) {
         return LinkText.encode(value).replace("%3A", ":");
     }
 

@@ -56,6 +56,11 @@ public final class Metainfo {
         return new Metainfo(name, tree.pieces(), tree.piecesRoot(), tree.pieceLayer(), info.encode());
     }
 
+    /** The same file with Shoal's own info dictionary, which has version 2 alone. */
+    public Metainfo plain() {
+        return of(name, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));
+    }
+
     /** The same content under another name, and so with another info-hash. @throws MalformedException if it is no {@link #checkName file name} */
     public Metainfo named(String other) {
         return other.equals(name) ? this : of(other, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));

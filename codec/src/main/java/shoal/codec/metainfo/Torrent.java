@@ -140,7 +140,7 @@ public record Torrent(
         return end == torrent.length ? torrent : Arrays.copyOf(torrent, end);
     }
 
-    private static String displayName(Bencode.Bytes name) {
+    static String displayName(Bencode.Bytes name) {
         String text = new String(name.toBytes(), StandardCharsets.UTF_8);
         var clean = new StringBuilder();
         text.codePoints().forEach(c -> clean.appendCodePoint(c < ' ' || c == 0x7f || c == '/' || c == '\\' ? '_' : c));
@@ -148,7 +148,7 @@ public record Torrent(
     }
 
     /** A hybrid torrent lists its files a second time, as version 1 has it: both lists must say the same (BEP 52). */
-    private static final class HybridCheck {
+    static final class HybridCheck {
         static void check(Bencode.Dict info, String name, int pieceLength, FileTree files) {
             var expected = new ArrayList<FileTree.Entry>();
             long total = 0;
@@ -184,7 +184,7 @@ public record Torrent(
             }
         }
 
-        private static List<String> path(Bencode.Dict file) {
+        static List<String> path(Bencode.Dict file) {
             var path = new ArrayList<String>();
             if (file.get("path") instanceof Bencode.Items(List<Bencode> parts)) {
                 for (Bencode part : parts) {
