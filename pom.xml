@@ -147,6 +147,17 @@
       </dependency>
       <dependency>
         <groupId>shoal</groupId>
+        <artifactId>shoal-torrents</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
+        <artifactId>shoal-torrents</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>shoal</groupId>
         <artifactId>shoal-serving</artifactId>
         <version>${project.version}</version>
       </dependency>

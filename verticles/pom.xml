@@ -17,6 +17,7 @@
   <modules>
     <module>peers</module>
     <module>files</module>
+    <module>torrents</module>
     <module>serving</module>
     <module>api</module>
     <module>app</module>

@@ -64,6 +64,12 @@
     </dependency>
     <dependency>
       <groupId>shoal</groupId>
+      <artifactId>shoal-torrents</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>shoal</groupId>
       <artifactId>shoal-serving</artifactId>
       <type>test-jar</type>
       <scope>test</scope>

@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>shoal</groupId>
-      <artifactId>shoal-files</artifactId>
+      <artifactId>shoal-torrents</artifactId>
     </dependency>
     <dependency>
       <groupId>io.vertx</groupId>

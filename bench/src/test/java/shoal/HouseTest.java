@@ -40,6 +40,7 @@ class HouseTest {
             "native-bridge",
             "verticles/peers",
             "verticles/files",
+            "verticles/torrents",
             "verticles/serving",
             "verticles/api",
             "verticles/app",
@@ -196,6 +197,8 @@ class HouseTest {
             }
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
+        may("verticles.config", "codec.metainfo");
+        may("verticles.torrent.spi", "codec.base", "codec.metainfo");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.piecefetcher", "verticles.hub", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");

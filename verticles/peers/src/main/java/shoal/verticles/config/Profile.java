@@ -16,6 +16,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.WebAddress;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ActivationType;
 
 /** What one process is and how it behaves. Keys, bounds, defaults and meanings stand in {@code config/schema.json}. */
@@ -95,7 +96,40 @@ public record Profile(
         }
     }
 
-    public record Torrent(boolean enabled, boolean autoLoad, int stallSeconds, List<String> webSeeds) {
+    public record Torrent(
+            boolean enabled,
+            boolean autoLoad,
+            int stallSeconds,
+            List<String> webSeeds,
+            boolean isPublic,
+            int port,
+            List<String> trackers,
+            boolean dht,
+            List<String> dhtRouters,
+            boolean utp,
+            int connections,
+            List<String> links) {
+        /** @throws ProfileException for an entry that is no tracker's address */
+        public List<URI> trackerAddresses() {
+            return trackers.stream()
+                    .map(
+                            text -> TorrentLink.tracker(text)
+                                    .orElseThrow(
+                                            () -> new ProfileException(
+                                                    "torrent.trackers (--tracker): '" + WebAddress.shown(text)
+                                                            + "' is no tracker. Write it like http://HOST/announce, udp://HOST:PORT or wss://HOST.")))
+                    .toList();
+        }
+
+        /** @throws ProfileException for an entry that is no address */
+        public List<Endpoint> dhtRouterAddresses() {
+            return dhtRouters.stream()
+                    .map(text -> {
+                        Endpoint router = hostAndPort("torrent.dhtRouters", text);
+                        return router.port() == 0 ? new Endpoint(router.host(), 6881) : router;
+                    })
+                    .toList();
+        }
         /** @throws ProfileException for one that is no http or https URL */
         public List<URI> webSeedAddresses() {
             try {

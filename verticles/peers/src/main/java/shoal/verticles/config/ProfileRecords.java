@@ -23,7 +23,7 @@ final class ProfileRecords {
         var values = new @Nullable Object[components.length];
         for (int i = 0; i < components.length; i++) {
             types[i] = components[i].getType();
-            values[i] = value(tree.get(components[i].getName()), components[i]);
+            values[i] = value(tree.get(key(components[i])), components[i]);
         }
         try {
             Constructor<T> constructor = type.getDeclaredConstructor(types);
@@ -33,6 +33,11 @@ final class ProfileRecords {
         } catch (ReflectiveOperationException | IllegalArgumentException mismatch) {
             throw new IllegalStateException("the schema and the profile's records differ", mismatch);
         }
+    }
+
+    /** A key that is a keyword in Java has a component with "is" before it: {@code isPublic} for {@code public}. */
+    private static String key(RecordComponent component) {
+        return component.getName().equals("isPublic") ? "public" : component.getName();
     }
 
     private static @Nullable Object value(@Nullable JsonNode node, RecordComponent component) {

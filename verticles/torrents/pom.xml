@@ -1,0 +1,45 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0"
+         xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>shoal</groupId>
+    <artifactId>shoal-verticles</artifactId>
+    <version>0.1.0</version>
+  </parent>
+  <artifactId>shoal-torrents</artifactId>
+  <name>Shoal torrents</name>
+  <description>Torrent clients and browser tabs as peers: the peer wire, trackers, the Mainline DHT, uTP and WebRTC</description>
+  <!-- The licence, Apache-2.0, is inherited from the parent. -->
+  <dependencies>
+    <dependency>
+      <groupId>shoal</groupId>
+      <artifactId>shoal-files</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.vertx</groupId>
+      <artifactId>vertx-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>shoal</groupId>
+      <artifactId>shoal-peers</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>shoal</groupId>
+      <artifactId>shoal-files</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,18 @@
+package shoal.verticles.torrent.spi;
+
+import io.vertx.core.Future;
+
+/** One swarm at one tracker, or in the DHT. */
+public interface Announcement {
+    /** The download has become whole. */
+    void completed();
+
+    /** The swarm lacks peers. This may be called every few seconds, so the announcement keeps to its own minimum interval. */
+    void findMore();
+
+    /** Who was asked and what came of it, for a message: {@code udp://host:6969 (does not answer)}. It holds no passkey. */
+    String status();
+
+    /** Takes leave; completes within two seconds, and never fails. */
+    Future<Void> stop();
+}

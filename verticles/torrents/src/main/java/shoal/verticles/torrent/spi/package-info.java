@@ -1,0 +1,5 @@
+/** What the torrent verticle asks of a transport and of a way to find peers, and what it lends them. Every call and every callback happens on that verticle's context. */
+@NullMarked
+package shoal.verticles.torrent.spi;
+
+import org.jspecify.annotations.NullMarked;
