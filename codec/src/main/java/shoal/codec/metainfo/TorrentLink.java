@@ -1,7 +1,6 @@
 package shoal.codec.metainfo;
 
 import java.net.URI;
-import java.net.URISyntaxException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -89,7 +88,7 @@ public record TorrentLink(
     /** A tracker's address, if it is one that Shoal can speak to: http, https, udp, ws or wss. */
     public static Optional<URI> tracker(String text) {
         try {
-            var address = new URI(WebAddress.escape(LinkText.clean(text)));
+            URI address = URI.create(WebAddress.escape(LinkText.clean(text)));
             String scheme = String.valueOf(address.getScheme()).toLowerCase(Locale.ROOT);
             boolean usable = TRACKER_SCHEMES.contains(scheme)
                     && address.getHost() != null
@@ -98,7 +97,7 @@ public record TorrentLink(
             return usable
                     ? Optional.of(URI.create(scheme + ":" + address.getRawSchemeSpecificPart()))
                     : Optional.empty();
-        } catch (URISyntaxException unreadable) {
+        } catch (IllegalArgumentException unreadable) {
             return Optional.empty();
         }
     }
