@@ -43,6 +43,24 @@ public final class LayerBytes {
         return joined(ranges);
     }
 
+    /**
+     * The tensors that every token reads whole, in the order in which they are computed: layer by layer, and the output head last. It
+     * leaves out tables of which a token reads one row, the experts of a mixture, and draft blocks.
+     */
+    public static List<ByteRange> inComputingOrder(Gguf model) {
+        var places = new TensorPlaces(model);
+        Comparator<TensorInfo> byLayer = Comparator.comparingInt(tensor -> {
+            int layer = places.layerOf(tensor.name());
+            return layer >= 0 ? layer : places.layers() + (tensor.dimensions().size() > 1 ? 1 : 0);
+        });
+        return model.tensors().stream()
+                .filter(tensor ->
+                        places.passedIn(tensor.name()) >= 0 && !tensor.name().endsWith("_exps.weight"))
+                .sorted(byLayer.thenComparingLong(model::fileOffset))
+                .map(tensor -> new ByteRange(model.fileOffset(tensor), tensor.sizeBytes()))
+                .toList();
+    }
+
     private static List<ByteRange> joined(List<ByteRange> ranges) {
         ranges.sort(Comparator.comparingLong(ByteRange::offset));
         var joined = new ArrayList<ByteRange>();

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -262,7 +263,8 @@ public final class LocalGenerator implements AutoCloseable {
             this.listener = listener;
             this.sampler = Sampler.of(request.sampling(), tokenizer);
             this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(request.sampling());
-            context.useDraftBlock(request.drafter() == null);
+            // Guesses change no token, so no answer waits for the draft block's weights.
+            context.useDraftBlock(request.drafter() == null && stages.getLast().isWhole());
             Stage last = stages.getLast();
             int deciding = Math.min(sampler.deciding(), last.outputWidth());
             this.picks = deciding <= last.mostPicks() ? deciding : 0;
@@ -286,8 +288,7 @@ public final class LocalGenerator implements AutoCloseable {
                 int[] draft = draft(windowSize);
                 makeRoom(draft.length + 1);
                 System.arraycopy(draft, 0, window, windowSize, draft.length);
-                MemorySegment output = context.run(
-                        window, windowSize, windowSize + draft.length, 1 + draft.length, picks, listener::wantsMore);
+                MemorySegment output = compute(draft.length);
                 if (output == null) {
                     stop = Generation.Stop.CANCELLED;
                     break;
@@ -316,6 +317,16 @@ public final class LocalGenerator implements AutoCloseable {
             String rest = stops.next(detokenizer.end());
             text.append(rest).append(stops.end());
             return new Generation(boxed(request.prompt()), tokens, text.toString(), stop, drafted, accepted);
+        }
+
+        /** Returns null if the listener wants no more, or a wait for weights was cancelled. */
+        private @Nullable MemorySegment compute(int guesses) {
+            try {
+                return context.run(window, windowSize, windowSize + guesses, 1 + guesses, picks, listener::wantsMore);
+            } catch (CancellationException stopped) {
+                context.clear(); // The batch has passed only some of the layers.
+                return null;
+            }
         }
 
         /** Keeps the first token, which begins the text, and the later half of the others. */
@@ -410,6 +421,13 @@ public final class LocalGenerator implements AutoCloseable {
             for (Stage stage : stages) {
                 sequences.add(stage.openSequence());
             }
+        }
+
+        private void clear() {
+            close();
+            sequences.clear();
+            stages.forEach(stage -> sequences.add(stage.openSequence()));
+            heldCount = 0;
         }
 
         /** Positions that have passed the stages, those that were read again included. */

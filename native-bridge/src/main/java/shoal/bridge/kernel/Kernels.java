@@ -47,6 +47,12 @@ public interface Kernels extends AutoCloseable {
      */
     PreparedWeights prepare(GgmlType type, int rows, int columns, MemorySegment mapped);
 
+    /** As above, for a matrix whose bytes may not be there yet. Kernels that copy weights wait for all rows now. */
+    default PreparedWeights prepare(GgmlType type, int rows, int columns, MemorySegment mapped, ArrivingRows arriving) {
+        arriving.await(new int[] {0}, rows);
+        return prepare(type, rows, columns, mapped);
+    }
+
     /** Makes a program runnable; its weights were prepared by these kernels. */
     CompiledStage compile(StageProgram program);
 

@@ -112,6 +112,11 @@ public final class Stage implements AutoCloseable {
         return layersHere;
     }
 
+    /** As {@link TensorSource#isWhole}. */
+    public boolean isWhole() {
+        return source.isWhole();
+    }
+
     public ModelConfig config() {
         return config;
     }
@@ -229,6 +234,10 @@ public final class Stage implements AutoCloseable {
      * @throws MalformedException if a result is no finite number, naming the cause
      */
     public void run(Batch batch, MemorySegment output) {
+        if (source.hasUnreadVectors(range.last())) {
+            runLayerByLayer(batch, output);
+            return;
+        }
         try {
             compiled.run(checked(batch, output));
         } catch (NoNumberException _) {
@@ -236,6 +245,15 @@ public final class Stage implements AutoCloseable {
         }
         if (!isFinite(output, outputBytes(batch))) {
             throw notFinite(batch.slices().getFirst().sequence(), !isInputFinite(batch), range.count());
+        }
+    }
+
+    private void runLayerByLayer(Batch batch, MemorySegment output) {
+        source.readVectors(range.first());
+        Waiting begun = begin(batch, output, 1);
+        while (!begun.isDone()) {
+            source.readVectors(range.first() + begun.layers());
+            begun.goOn(begun.layers() + 1);
         }
     }
 

@@ -2,6 +2,8 @@ package shoal.bridge.model;
 
 import java.lang.foreign.MemorySegment;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ArrivingRows;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 
@@ -17,7 +19,7 @@ public interface TensorSource {
      */
     MemorySegment tensor(TensorInfo tensor);
 
-    /** Whether all tensors are here. Else a stage is told which of its layers are ({@link Stage#arrived}). */
+    /** Whether all tensors are here. Else a stage is told which of its layers are ({@link Stage#arrived}), or waits by itself. */
     default boolean isWhole() {
         return true;
     }
@@ -31,4 +33,17 @@ public interface TensorSource {
     default void whenHere(TensorInfo tensor, Consumer<MemorySegment> reader) {
         reader.accept(tensor(tensor));
     }
+
+    /** What kernels wait with before they read rows of a {@link #place}, counted from {@code firstRow}; null if they need not wait. */
+    default @Nullable ArrivingRows arriving(TensorInfo tensor, int firstRow, long rowBytes) {
+        return null;
+    }
+
+    /** Whether {@link #readVectors} has anything to do for the layers up to this one. */
+    default boolean hasUnreadVectors(int lastLayer) {
+        return false;
+    }
+
+    /** Waits for the tensors of {@link #whenHere} that the layers up to this one need, and has them read. */
+    default void readVectors(int lastLayer) {}
 }

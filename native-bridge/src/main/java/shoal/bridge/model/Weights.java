@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.scalar.ScalarOperations;
@@ -58,9 +59,7 @@ public final class Weights {
     /** Rows firstRow .. firstRow + rows - 1 of a matrix (allRows, columns), as a matrix of their own. */
     public PreparedWeights matrixRows(String name, int allRows, int columns, int firstRow, int rows) {
         TensorInfo tensor = matrixTensor(name, List.of((long) columns, (long) allRows));
-        long rowBytes = tensor.type().sizeBytes(columns);
-        return kernels.prepare(
-                tensor.type(), rows, columns, source.place(tensor).asSlice(firstRow * rowBytes, rows * rowBytes));
+        return prepare(tensor, firstRow, rows, columns);
     }
 
     /** Experts' matrices one after another: (experts * rows, columns), which a file writes as [columns, rows, experts]. */
@@ -229,9 +228,16 @@ public final class Weights {
     }
 
     private PreparedWeights prepare(String name, int rows, int columns, List<Long> dimensions) {
-        TensorInfo tensor = matrixTensor(name, dimensions);
-        MemorySegment bytes = source.place(tensor);
-        return kernels.prepare(tensor.type(), rows, columns, bytes);
+        return prepare(matrixTensor(name, dimensions), 0, rows, columns);
+    }
+
+    private PreparedWeights prepare(TensorInfo tensor, int firstRow, int rows, int columns) {
+        long rowBytes = tensor.type().sizeBytes(columns);
+        MemorySegment bytes = source.place(tensor).asSlice(firstRow * rowBytes, rows * rowBytes);
+        ArrivingRows arriving = source.arriving(tensor, firstRow, rowBytes);
+        return arriving == null
+                ? kernels.prepare(tensor.type(), rows, columns, bytes)
+                : kernels.prepare(tensor.type(), rows, columns, bytes, arriving);
     }
 
     private TensorInfo matrixTensor(String name, List<Long> dimensions) {

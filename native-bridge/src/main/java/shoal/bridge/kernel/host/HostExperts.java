@@ -75,6 +75,9 @@ final class HostExperts {
                 .toArray();
         var work = new Work(layer, in, order, used, parts);
         int chosen = starts.length - 1;
+        for (Op.Linear matrix : List.of(layer.gate(), layer.up(), layer.down())) {
+            awaitChosen((HostWeights) matrix.weights(), layer.experts(), order);
+        }
         if (rows == 1 ? chosen % pool.threads() == 0 : chosen >= EXPERTS_PER_THREAD * pool.threads()) {
             // Threads that take whole experts meet once for the layer, and not several times for each expert.
             pool.run(
@@ -102,6 +105,19 @@ final class HostExperts {
                 }
             }
         });
+    }
+
+    /** Waits on the calling thread for all chosen experts together; the pool's threads then find theirs there. */
+    private static void awaitChosen(HostWeights stacked, int experts, long[] order) {
+        if (stacked.arriving() != null) {
+            int rows = stacked.rows() / experts;
+            stacked.await(
+                    Arrays.stream(order)
+                            .mapToInt(each -> (int) (each >> Integer.SIZE) * rows)
+                            .distinct()
+                            .toArray(),
+                    rows);
+        }
     }
 
     private void runExpert(Work work, int first, int end) {

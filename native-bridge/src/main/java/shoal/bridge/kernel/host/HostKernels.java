@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
 import java.util.stream.Collectors;
+import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
@@ -43,11 +44,21 @@ public final class HostKernels implements Kernels {
 
     @Override
     public PreparedWeights prepare(GgmlType type, int rows, int columns, MemorySegment mapped) {
+        requireSupported(type);
+        return new HostWeights(type, rows, columns, mapped);
+    }
+
+    private void requireSupported(GgmlType type) {
         if (!operations.types().contains(type)) {
             throw new IllegalArgumentException("tensor type " + type + " is not supported; supported are "
                     + operations.types().stream().sorted().map(GgmlType::name).collect(Collectors.joining(", ")));
         }
-        return new HostWeights(type, rows, columns, mapped);
+    }
+
+    @Override
+    public PreparedWeights prepare(GgmlType type, int rows, int columns, MemorySegment mapped, ArrivingRows arriving) {
+        requireSupported(type);
+        return new HostWeights(type, rows, columns, mapped, arriving);
     }
 
     @Override

@@ -309,6 +309,7 @@ final class HostStage implements CompiledStage {
     }
 
     private void embed(HostWeights table, int[] ids, Slot out, int rows) {
+        table.await(ids, 1);
         float[] values = buffer(out).overwrite(rows);
         for (int t = 0; t < rows; t++) {
             operations.dequantiseRow(table, ids[t], values, t * out.width());

@@ -1,11 +1,26 @@
 package shoal.bridge.kernel.host;
 
 import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.codec.gguf.GgmlType;
 
-/** A matrix left where it is mapped; the segment belongs to whoever opened the file. */
-public record HostWeights(GgmlType type, int rows, int columns, MemorySegment bytes) implements PreparedWeights {
+/**
+ * A matrix left where it is mapped; the segment belongs to whoever opened the file.
+ *
+ * @param arriving null if all bytes are there; else whoever reads rows calls {@link #await} first
+ */
+public record HostWeights(
+        GgmlType type,
+        int rows,
+        int columns,
+        MemorySegment bytes,
+        @Nullable ArrivingRows arriving) implements PreparedWeights {
+    public HostWeights(GgmlType type, int rows, int columns, MemorySegment bytes) {
+        this(type, rows, columns, bytes, null);
+    }
+
     public HostWeights {
         if (rows < 1 || columns < 1 || columns % type.blockValues() != 0) {
             throw new IllegalArgumentException("a " + type + " matrix of " + rows + " rows of " + columns
@@ -20,5 +35,18 @@ public record HostWeights(GgmlType type, int rows, int columns, MemorySegment by
 
     public long rowBytes() {
         return type.sizeBytes(columns);
+    }
+
+    void await(int firstRow, int count) {
+        if (arriving != null) {
+            arriving.await(new int[] {firstRow}, count);
+        }
+    }
+
+    /** Waits for several runs of rows at once, so that they travel together. */
+    void await(int[] firstRows, int count) {
+        if (arriving != null) {
+            arriving.await(firstRows, count);
+        }
     }
 }

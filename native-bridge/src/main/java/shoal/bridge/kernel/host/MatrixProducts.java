@@ -44,6 +44,7 @@ final class MatrixProducts {
         int columns = stacked.columns();
         int heads = in.width() / columns;
         int rows = out.width() / heads;
+        stacked.await(0, out.width());
         List<HostBuffer> inputs = headsByWidth.computeIfAbsent(columns, _ -> new ArrayList<>());
         while (inputs.size() < heads) {
             inputs.add(new HostBuffer(columns));
@@ -72,6 +73,7 @@ final class MatrixProducts {
         operations.prepare(first, in, tokens, pool, pool.pieces(4L * tokens * first.columns()));
         int rows = 0;
         for (Product product : products) {
+            product.weights().await(product.firstRow(), product.out().width());
             product.out().overwrite(tokens);
             rows += product.out().width();
         }

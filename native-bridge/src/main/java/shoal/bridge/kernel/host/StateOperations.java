@@ -188,6 +188,7 @@ final class StateOperations {
         int heads = op.sizes().length;
         int each = heads / (op.multipliers().length - 1);
         float[] id = new float[1];
+        var table = (HostWeights) op.table();
         for (int t = 0; t < rows.count(); t++) {
             long hash = (long) slots.read(op.in())[t] * op.multipliers()[0];
             boolean hidden = false;
@@ -197,11 +198,9 @@ final class StateOperations {
                 hash ^= (hidden ? op.endToken() : (long) id[0]) * op.multipliers()[back];
                 for (int head = (back - 1) * each; head < back * each; head++) {
                     int row = (int) (Long.remainderUnsigned(hash, op.sizes()[head]) + op.offsets()[head]);
+                    table.await(row, 1);
                     operations.dequantiseRow(
-                            (HostWeights) op.table(),
-                            row,
-                            out,
-                            (t * heads + head) * op.table().columns());
+                            table, row, out, (t * heads + head) * op.table().columns());
                 }
             }
         }

@@ -58,6 +58,7 @@ final class WholeTextOperations {
     private void addRows(PreparedWeights table, int[] rows, Slot slot) {
         float[] values = buffers[slot.index()].change();
         float[] row = new float[slot.width()];
+        ((HostWeights) table).await(rows, 1);
         for (int t = 0; t < rows.length; t++) {
             operations.dequantiseRow((HostWeights) table, rows[t], row, 0);
             for (int c = 0; c < row.length; c++) {
