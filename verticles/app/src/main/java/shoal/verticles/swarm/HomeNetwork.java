@@ -17,6 +17,7 @@ import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.peer.Reach;
 
 /** What the owner's machine asks of its home network: a port at the router, and that neighbours hear of the swarm. */
 public final class HomeNetwork {

@@ -20,6 +20,7 @@ import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.Reach;
 
 /** Starts the roles of one machine with what they share: the user's keys, the swarm's cluster, and its relays. */
 final class MachineRoles implements AutoCloseable {

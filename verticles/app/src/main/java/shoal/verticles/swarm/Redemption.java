@@ -21,6 +21,7 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Turns an invitation code into a membership of this machine's key. */

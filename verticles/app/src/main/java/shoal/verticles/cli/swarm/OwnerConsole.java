@@ -21,8 +21,8 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.swarm.OwnerMachine;
-import shoal.verticles.swarm.Reach;
 import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 

@@ -1,4 +1,4 @@
-package shoal.verticles.swarm;
+package shoal.verticles.peer;
 
 import java.net.InetAddress;
 import shoal.codec.base.Endpoint;
