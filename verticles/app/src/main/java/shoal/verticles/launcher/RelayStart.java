@@ -1,7 +1,6 @@
 package shoal.verticles.launcher;
 
 import io.vertx.core.Future;
-import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -12,6 +11,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.quic.RelayPolicy;
 
@@ -62,23 +62,15 @@ public final class RelayStart {
     private static Future<List<Endpoint>> offering(Peers peers, List<Endpoint> bootstraps, List<Endpoint> named) {
         var kept = new ArrayList<Future<List<Endpoint>>>();
         for (Endpoint each : bootstraps) {
-            if (each.peer() == null && !isLoopback(each) && !named.contains(each)) {
+            if (each.peer() == null && !Reach.namesThisMachine(each) && !named.contains(each)) {
                 kept.add(peers.connect(each)
                         .timeout(PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
-                        .map(peer -> peer.has(Feature.RELAY) && !isLoopback(peer.remote()))
+                        .map(peer -> peer.has(Feature.RELAY) && !Reach.namesThisMachine(peer.remote()))
                         .otherwise(true)
                         .map(offers -> offers ? List.of(each) : List.of()));
             }
         }
         return Future.all(kept)
                 .map(_ -> kept.stream().flatMap(one -> one.result().stream()).toList());
-    }
-
-    private static boolean isLoopback(Endpoint address) {
-        try {
-            return InetAddress.ofLiteral(address.host()).isLoopbackAddress();
-        } catch (IllegalArgumentException name) {
-            return address.host().equals("localhost");
-        }
     }
 }

@@ -1,6 +1,5 @@
 package shoal.verticles.quic;
 
-import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
@@ -11,6 +10,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Reach;
 
 /** Decides what a peer may do by what it has proven: the cluster's secret, a membership, or that it runs on this machine. */
 final class Gate {
@@ -56,7 +56,7 @@ final class Gate {
                     ErrorCode.SECRET,
                     "the cluster's secret is missing or another one. Set cluster.secretFile, or pass --secret-file, with a copy of the cluster's file.");
         }
-        if (isLoopback(remote)) {
+        if (Reach.isLoopback(remote)) {
             return FULL;
         }
         if (admission != null) {
@@ -65,15 +65,6 @@ final class Gate {
                     "this swarm takes members only. Ask its owner for an invitation, and type: shoal join CODE");
         }
         return new Pass(Right.COORDINATE, false);
-    }
-
-    /** The host is an address as the socket prints it. A name that begins like one is none. */
-    private static boolean isLoopback(Endpoint remote) {
-        try {
-            return InetAddress.ofLiteral(remote.host()).isLoopbackAddress();
-        } catch (IllegalArgumentException name) {
-            return false;
-        }
     }
 
     /** The reading of our secret that the peer has proven to know, or null. */

@@ -49,14 +49,6 @@ final class Ip {
                 && host.getAddress()[0] == (byte) 240;
     }
 
-    /** Whether no router of the public net stands before the address. */
-    static boolean isPrivate(InetAddress host) {
-        return host.isLoopbackAddress()
-                || host.isSiteLocalAddress()
-                || host.isLinkLocalAddress()
-                || host instanceof Inet6Address && (host.getAddress()[0] & 0xfe) == 0xfc;
-    }
-
     /** The addresses of this machine's interfaces that others may reach, IPv4 first. It blocks. */
     static List<InetAddress> ofThisMachine() throws SocketException {
         return NetworkInterface.networkInterfaces()

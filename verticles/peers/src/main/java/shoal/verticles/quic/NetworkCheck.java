@@ -18,6 +18,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Reach;
 import shoal.verticles.quic.NetworkFacts.Mapping;
 import shoal.verticles.quic.NetworkFacts.Strangers;
 
@@ -87,7 +88,9 @@ final class NetworkCheck {
         Future<Void> mapped = ask(peer, at, false).compose(quiet -> {
             mapping = !quiet.observed().equals(first)
                     ? Mapping.NEW_FOR_EACH
-                    : routing.ownAddresses().contains(first) || isLoopback(first) ? Mapping.NONE : Mapping.SAME_FOR_ALL;
+                    : routing.ownAddresses().contains(first) || Reach.isLoopback(first)
+                            ? Mapping.NONE
+                            : Mapping.SAME_FOR_ALL;
             return ask(peer, at, true).map(second -> {
                 boolean spoiled =
                         mapping != Mapping.NEW_FOR_EACH && !second.observed().equals(first);
@@ -97,11 +100,6 @@ final class NetworkCheck {
             });
         });
         return Future.join(mapped, sized).mapEmpty();
-    }
-
-    private static boolean isLoopback(Endpoint address) {
-        InetSocketAddress literal = Ip.literal(address);
-        return literal != null && literal.getAddress().isLoopbackAddress();
     }
 
     private Future<Seen> ask(QuicPeer peer, InetSocketAddress at, boolean knock) {

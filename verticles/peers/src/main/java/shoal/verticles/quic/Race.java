@@ -20,6 +20,7 @@ import shoal.codec.relay.Mark;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Reach;
 
 /**
  * One attempt to reach a peer on all hints and relays side by side. Each makes its own TLS handshake, and only a connection with the
@@ -156,7 +157,7 @@ final class Race {
                 }
             });
         };
-        if (Ip.isPrivate(address.getAddress()) || routing.relays().isNamed(hint)) {
+        if (Reach.isPrivate(address.getAddress()) || routing.relays().isNamed(hint)) {
             after(leadMillis, dial);
         } else {
             publicHints.add(dial);
