@@ -153,6 +153,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private String waitingFor = "the bootstrap";
     private String toldWaiting = "";
     private @Nullable String trouble;
+    private boolean troubleIsMemory;
 
     /** @param answers a gauge of the answers that run or wait */
     public Upkeep(Settings settings, IntSupplier answers) {
@@ -174,6 +175,13 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** Why no way is ready, as a sentence. */
     public String whyNotReady() {
         return trouble == null ? "it waits for " + waitingFor + "." : trouble;
+    }
+
+    /** Whether no way can be ready until another node joins: there are too few, or they have too little memory. */
+    public boolean waitsForNodes() {
+        return working
+                && ready() == null
+                && (draining || roster.working().size() < needed || trouble != null && troubleIsMemory);
     }
 
     /** The newest epoch that was given out, here or by others. */
@@ -827,6 +835,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                                 + " ms.");
             }
             trouble = why;
+            troubleIsMemory = lacksMemory;
             if (interrupted != null && lacksMemory) {
                 tellWaiting(
                         "the swarm waits for a node to join: those that are left cannot hold the model. Start a node.");

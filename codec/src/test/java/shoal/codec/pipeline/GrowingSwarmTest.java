@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -40,9 +41,11 @@ final class GrowingSwarmTest {
         world.join(MODEL / 3);
         world.run(5);
         assertTrue(world.upkeep.whyNotReady().contains("too little memory"), world.upkeep.whyNotReady());
+        assertTrue(world.upkeep.waitsForNodes());
         world.join(MODEL / 3).distanceNanos = FAR_NANOS;
         world.run(2);
         assertEquals(3, nodes(world).size());
+        assertFalse(world.upkeep.waitsForNodes());
     }
 
     /** The newcomer is as fast, slower, or faster but far away. */

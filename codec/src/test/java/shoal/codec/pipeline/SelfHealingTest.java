@@ -154,6 +154,7 @@ final class SelfHealingTest {
         world.join(NODE_MEMORY).unfit = "Shoal on node 1 is too old";
         world.run(1);
         assertEquals("it waits for a node to join, and has 0; Shoal on node 1 is too old.", world.upkeep.whyNotReady());
+        assertTrue(world.upkeep.waitsForNodes());
     }
 
     @Test

@@ -43,6 +43,7 @@ final class SwarmPages {
                 .put("model", state.model())
                 .put("ready", state.ready())
                 .put("reason", state.ready() ? null : state.trouble())
+                .put("waits_for_nodes", state.waitsForNodes())
                 .put("generations", state.generations());
         ArrayNode nodes = all.putArray("nodes");
         for (Local.NodeState node : state.nodes()) {

@@ -415,6 +415,7 @@ public sealed interface Local {
      * @param accepting whether requests are taken: it is ready, or others are about to take over for a machine that was lost
      * @param trouble why it is not ready, else empty
      * @param nodes the machines that answered just now
+     * @param waitsForNodes whether it cannot become ready until another machine joins
      */
     record SwarmState(
             @Nullable String model,
@@ -423,8 +424,20 @@ public sealed interface Local {
             boolean accepting,
             String trouble,
             int generations,
-            List<NodeState> nodes)
-            implements Local {}
+            List<NodeState> nodes,
+            boolean waitsForNodes)
+            implements Local {
+        public SwarmState(
+                @Nullable String model,
+                @Nullable ModelFacts facts,
+                boolean ready,
+                boolean accepting,
+                String trouble,
+                int generations,
+                List<NodeState> nodes) {
+            this(model, facts, ready, accepting, trouble, generations, nodes, false);
+        }
+    }
 
     /**
      * One machine of the swarm.

@@ -246,6 +246,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.accepting() != null && !inherits,
                 ready ? "" : notReady(),
                 upkeep.generations().running(),
-                machines);
+                machines,
+                upkeep.waitsForNodes());
     }
 }

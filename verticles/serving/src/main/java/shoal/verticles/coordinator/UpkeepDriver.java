@@ -179,6 +179,10 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
         return way == null ? null : pipelines.get(way.epoch());
     }
 
+    boolean waitsForNodes() {
+        return upkeep.waitsForNodes();
+    }
+
     String notReady() {
         String why = trouble != null
                 ? trouble

@@ -117,7 +117,7 @@ final class OwnerConsole {
             String state = isReady
                     ? "ready on " + stages
                     : "not ready: " + model.path("reason").asString("").replaceFirst("^the swarm is not ready: ", "");
-            waitsForMachines |= !isReady && state.contains(" join");
+            waitsForMachines |= model.path("waits_for_nodes").asBoolean(false);
             if (isReady) {
                 ready++;
             }
