@@ -2,17 +2,30 @@ package shoal.verticles.shardloader;
 
 import java.util.HashMap;
 import java.util.Locale;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
 import shoal.verticles.bus.Local;
 
 /** How far one fetch is and how long it will take, told about once a second. For one thread. */
 final class ProgressMeter {
+    private static final long LEAST_INTERVAL_NANOS = 500_000_000;
+
+    private final LongSupplier clock;
     private Local.@Nullable FetchProgress latest;
     private Command.@Nullable ShardProgress last;
-    private long toldBytes = -1;
+    private Local.@Nullable FetchProgress measured;
+    private long measuredNanos;
     private double bytesPerSecond;
     private boolean whole;
+
+    ProgressMeter() {
+        this(System::nanoTime);
+    }
+
+    ProgressMeter(LongSupplier clock) {
+        this.clock = clock;
+    }
 
     /** Takes news; says whether they are to be told at once: the first of all, and the first of what the header says is wanted. */
     boolean heard(Local.FetchProgress news) {
@@ -34,17 +47,28 @@ final class ProgressMeter {
             return null;
         }
         long verified = now.verifiedBytes();
-        bytesPerSecond = toldBytes < 0
-                ? now.bytesPerSecond()
-                : (bytesPerSecond + Math.max(0, verified - toldBytes)) / 2; // of another part when that was the header
-        toldBytes = verified;
-        double seconds = (now.size() - verified) / bytesPerSecond;
-        boolean known = bytesPerSecond > 0 && seconds <= Command.ShardProgress.MAX_SECONDS_LEFT;
+        measure(now);
+        double seconds = verified == now.size() ? 0 : (now.size() - verified) / bytesPerSecond;
+        boolean known = seconds <= Command.ShardProgress.MAX_SECONDS_LEFT;
         var sources = new HashMap<String, Long>();
         now.bytesBySource().forEach((source, bytes) -> sources.put(source.name().toLowerCase(Locale.ROOT), bytes));
         last = new Command.ShardProgress(
                 shardId, verified, now.size(), known ? (Integer) (int) Math.ceil(seconds) : null, layersReady, sources);
         return last;
+    }
+
+    /** The rate is unknown for the first interval: a fetch's first report covers its handshakes too, and is far too low. */
+    private void measure(Local.FetchProgress now) {
+        long nanos = clock.getAsLong();
+        if (measured != null && measured.size() == now.size()) {
+            if (nanos - measuredNanos < LEAST_INTERVAL_NANOS) {
+                return;
+            }
+            double rate = Math.max(0, now.verifiedBytes() - measured.verifiedBytes()) * 1e9 / (nanos - measuredNanos);
+            bytesPerSecond = bytesPerSecond == 0 ? rate : (bytesPerSecond + rate) / 2;
+        }
+        measured = now;
+        measuredNanos = nanos;
     }
 
     /** What was told last, with the layers that are ready now; null if nothing was told yet of what they are a part of. */

@@ -6,7 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
@@ -33,6 +36,19 @@ class ProgressMeterTest {
         told = meter.tell(SHARD, 5);
         assertNotNull(told);
         assertEquals(4_000, told.verifiedBytes());
+    }
+
+    @Test
+    void theTimeLeftWaitsForAMeasuredRate() {
+        var nanos = new AtomicLong();
+        var timed = new ProgressMeter(nanos::get);
+        var left = new ArrayList<Integer>();
+        for (long millis : new long[] {0, 100, 1_000, 2_000}) {
+            nanos.set(millis * 1_000_000);
+            timed.heard(news(1_000 + 1_000 * millis, 10_001_000));
+            left.add(timed.tell(SHARD, null).secondsLeft());
+        }
+        assertEquals(Arrays.asList(null, null, 9, 8), left);
     }
 
     private static Local.FetchProgress news(long verified, long size) {
