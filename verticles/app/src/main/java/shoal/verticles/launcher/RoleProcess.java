@@ -68,7 +68,7 @@ public final class RoleProcess {
     private final CountDownLatch end = new CountDownLatch(1);
     private final CompletableFuture<String> served = new CompletableFuture<>();
     private @Nullable ShardStore store;
-    private @Nullable StageHost host;
+    private volatile @Nullable StageHost host;
     private @Nullable Vertx vertx;
     private @Nullable Cluster cluster;
     private volatile @Nullable Running running;
@@ -145,6 +145,12 @@ public final class RoleProcess {
         } catch (ExecutionException | TimeoutException late) {
             throw new IOException("the " + role.text() + " was not up within " + bound.toSeconds() + " s", late);
         }
+    }
+
+    /** Whether it has layers in memory, which it would hand over before it ends. */
+    public boolean holdsLayers() {
+        StageHost stages = host;
+        return stages != null && !stages.loaded().isEmpty();
     }
 
     public Running running() {
@@ -418,7 +424,9 @@ public final class RoleProcess {
         }
         Signals.on("TERM", () -> Runtime.getRuntime().halt(TERMINATED));
         Signals.on("INT", () -> Runtime.getRuntime().halt(TERMINATED));
-        LOG.info("handing over before it leaves; a second signal ends it at once");
+        if (holdsLayers()) {
+            LOG.info("handing over before it leaves; a second signal ends it at once");
+        }
         try {
             now.bus()
                     .ask(Addresses.LEAVE, new Local.Leave())

@@ -22,6 +22,7 @@ public final class MemberMachine implements AutoCloseable {
     private final SwarmBook book;
     private final MachineRoles roles;
     private final Departure departure = new Departure();
+    private volatile @Nullable RoleProcess nodeProcess;
     private long standsByBytes;
 
     public MemberMachine(MachineSettings settings, SwarmBook book) {
@@ -46,11 +47,18 @@ public final class MemberMachine implements AutoCloseable {
                                 + Objects.requireNonNullElse(shared.relay().serve(), reachable))
                         .set("cluster.drainSeconds=" + shared.cluster().drainSeconds()),
                 listener);
+        nodeProcess = started;
         RoleProcess.Running node = started.running();
         String page = MachineRoles.page(started);
         node.deploy(new ModelMirror(node.peers(), node.bus(), book, mirrored));
         node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure));
         return page;
+    }
+
+    /** As {@link RoleProcess#holdsLayers}. Any thread may ask. */
+    public boolean holdsLayers() {
+        RoleProcess node = nodeProcess;
+        return node != null && node.holdsLayers();
     }
 
     /** The standby stands in for the rendezvous too, so it is everybody's last bootstrap. */

@@ -145,11 +145,12 @@ public final class JoinCommand implements Callable<Integer> {
 
     private static int run(MachineSettings settings, SwarmBook book) throws IOException, InterruptedException {
         var console = new MemberConsole(book);
-        MachineOptions.endOnSignal(
-                () -> console.say(
-                        "handing over; a second Ctrl-C ends it at once. This machine stays a member: shoal join starts it again."));
+
         String name = book.roster().charter().name();
         try (var machine = new MemberMachine(settings, book)) {
+            MachineOptions.endOnSignal(
+                    () -> console.say((machine.holdsLayers() ? "handing over; a second Ctrl-C ends it at once. " : "")
+                            + "This machine stays a member: shoal join starts it again."));
             try {
                 String page = machine.start(
                         console::listen, () -> console.say("the whole model is here, and this machine hands it out"));
