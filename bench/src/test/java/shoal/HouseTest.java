@@ -75,6 +75,7 @@ class HouseTest {
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
         may("codec.relay", "codec.base");
+        may("codec.tracker", "codec.base", "codec.metainfo");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
         may("codec.pipeline", "codec.base", "codec.wire");
@@ -200,6 +201,13 @@ class HouseTest {
         may("verticles.config", "codec.metainfo");
         may("verticles.torrent.spi", "codec.base", "codec.metainfo");
         may("verticles.wake", "verticles.lan", "codec.wake");
+        may(
+                "verticles.tracker",
+                "verticles.config",
+                "verticles.driver",
+                "codec.base",
+                "codec.metainfo",
+                "codec.tracker");
         may("verticles.pieceserver", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.piecefetcher", "verticles.hub", "verticles.web", "codec.gguf", "codec.swarm", "codec.metainfo");
         may("verticles.shardloader", "codec.command", "codec.dht", "codec.gguf", "codec.metainfo", "bridge.model");
@@ -302,6 +310,7 @@ class HouseTest {
                 "verticles.peer",
                 "verticles.quic");
         may("verticles.cli.swarm", "verticles.lan");
+        may("verticles.cli.files", "verticles.tracker");
         may(
                 "verticles.swarm",
                 "verticles.lan",

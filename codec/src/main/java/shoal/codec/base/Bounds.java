@@ -38,6 +38,11 @@ public final class Bounds {
                 + message.substring(Character.isLowSurrogate(message.charAt(tail)) ? tail + 1 : tail);
     }
 
+    /** A stranger's words as they may stand in a log: one line, abridged, with '?' for control and format characters. */
+    public static String printable(String words) {
+        return MalformedException.oneLine(words);
+    }
+
     /** @throws IllegalArgumentException naming the bounds if it is outside them, or no number */
     public static void requireBetween(String name, float value, float min, float max) {
         if (!(value >= min && value <= max)) {

@@ -32,7 +32,7 @@ public final class MalformedException extends RuntimeException {
         return oneLine(message.substring(0, start)) + message.substring(start);
     }
 
-    private static String oneLine(String message) {
+    static String oneLine(String message) {
         var line = new StringBuilder();
         for (char c : Bounds.abridge(message, MAX_CHARACTERS).toCharArray()) {
             switch (Character.getType(c)) {

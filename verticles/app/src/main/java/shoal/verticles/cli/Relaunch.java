@@ -97,6 +97,7 @@ public final class Relaunch {
 
     private static final List<String> LIGHT = List.of(
             "seed",
+            "tracker",
             "fetch",
             "rehearse",
             "ls",

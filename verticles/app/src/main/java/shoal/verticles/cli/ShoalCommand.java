@@ -17,6 +17,7 @@ import shoal.verticles.cli.files.RehearseCommand;
 import shoal.verticles.cli.files.RmCommand;
 import shoal.verticles.cli.files.SeedCommand;
 import shoal.verticles.cli.files.TorrentCommand;
+import shoal.verticles.cli.files.TrackerCommand;
 import shoal.verticles.cli.files.VerifyFileCommand;
 import shoal.verticles.cli.model.ApplyTemplateCommand;
 import shoal.verticles.cli.model.ChatCommand;
@@ -63,6 +64,7 @@ final class ShoalCommand implements Runnable {
             entry("rendezvous", RoleCommand.Rendezvous.class),
             entry("node", RoleCommand.Node.class),
             entry("coordinator", RoleCommand.Coordinator.class),
+            entry("tracker", TrackerCommand.class),
             entry("generate", GenerateCommand.class),
             entry("chat", ChatCommand.class),
             entry("apply-template", ApplyTemplateCommand.class),

@@ -28,6 +28,7 @@ public record Profile(
         Cluster cluster,
         Store store,
         Torrent torrent,
+        Tracker tracker,
         Upload upload,
         Download download,
         Push push,
@@ -137,6 +138,38 @@ public record Profile(
             } catch (MalformedException invalid) {
                 throw new ProfileException("torrent.webSeeds: " + invalid.getMessage());
             }
+        }
+    }
+
+    public record Tracker(
+            boolean enabled,
+            String host,
+            int port,
+            List<String> origins,
+            int intervalSeconds,
+            int minIntervalSeconds,
+            int torrents,
+            int peers,
+            int peersPerAddress,
+            int sockets,
+            int socketsPerAddress,
+            int offers,
+            int messageBytes,
+            int messagesPerSecond) {
+        /** It may ask a name server. @throws ProfileException if the host has no address */
+        public InetAddress address() {
+            return Profile.address("tracker.host", host);
+        }
+
+        /** @throws ProfileException for an entry that is no origin */
+        public Set<String> allowedOrigins() {
+            return origins.stream()
+                    .map(entry -> Api.origin("tracker.origins", entry))
+                    .collect(Collectors.toSet());
+        }
+
+        public int shortestIntervalSeconds() {
+            return Math.min(minIntervalSeconds, intervalSeconds);
         }
     }
 
