@@ -1,9 +1,7 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -13,11 +11,9 @@ import shoal.verticles.cli.files.Models;
 
 /** Runs src/test/page/page.test.js, which visits the page of {@code shoal up} in Chromium. */
 final class PageIT {
-    private static final Path CHROMIUM = Path.of(System.getenv().getOrDefault("SHOAL_CHROMIUM", "/usr/bin/chromium"));
-
     @Test
     void aUserChatsAndWatchesTheSwarm(@TempDir Path directory) throws Exception {
-        assumeTrue(Files.isExecutable(CHROMIUM), CHROMIUM + " is missing; install Chromium, or set SHOAL_CHROMIUM");
+        Path chromium = BrowserPrograms.chromium();
         PublishedModels.requireSmol();
         Path sources = Program.REPOSITORY.resolve("verticles/app/src/test/page");
         ClientPrograms.installNpm(sources);
@@ -30,7 +26,7 @@ final class PageIT {
                         "node",
                         "--test-reporter=tap",
                         sources.resolve("page.test.js").toString(),
-                        CHROMIUM.toString(),
+                        chromium.toString(),
                         Models.resolve(PublishedModels.SMOL).toString()));
         assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
     }

@@ -1,0 +1,51 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What tests with tabs and webtorrent need. Each method skips the test, with the remedy, where its program is missing. */
+public final class BrowserPrograms {
+    /** Scripts in this folder can import webtorrent, bittorrent-tracker, doppler-gpu and playwright-core. */
+    public static final Path SOURCES = Program.REPOSITORY.resolve("verticles/browser/test");
+
+    private BrowserPrograms() {}
+
+    public static Path chromium() {
+        Path chromium = Path.of(System.getenv().getOrDefault("SHOAL_CHROMIUM", "/usr/bin/chromium"));
+        assumeTrue(Files.isExecutable(chromium), chromium + " is missing; install Chromium, or set SHOAL_CHROMIUM");
+        return chromium;
+    }
+
+    /** Installs the packages of {@link #SOURCES}, and returns Node 22 or later: the one of .ci/run, or else that in the PATH. */
+    public static String node() throws IOException, InterruptedException {
+        ClientPrograms.installNpm(SOURCES);
+        Path installed = Path.of(
+                System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
+                "shoal-ci/node-22.22.3/bin/node");
+        String node = Files.isExecutable(installed) ? installed.toString() : "node";
+        assumeTrue(
+                succeeds(List.of(node, "-e", "process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)")),
+                "webtorrent needs Node 22; install it, or run .ci/run");
+        return node;
+    }
+
+    /** Wraps a command so that it runs in a network of its own, which has the address 10.88.0.1 and no way out. */
+    public static List<String> offline(String... command) throws IOException, InterruptedException {
+        String script = SOURCES.resolve("offline.sh").toString();
+        assumeTrue(succeeds(List.of(script, "true")), "no network namespace can be made; it needs Linux and iproute2");
+        return Stream.concat(Stream.of(script), Stream.of(command)).toList();
+    }
+
+    private static boolean succeeds(List<String> command) throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start();
+        return process.waitFor() == 0;
+    }
+}
