@@ -5,6 +5,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /** Twenty bytes as classic BitTorrent uses them: a SHA-1 info-hash, a truncated v2 info-hash, a peer id or a DHT node id. Immutable. */
 public final class Hash160 implements Comparable<Hash160> {
@@ -78,7 +79,7 @@ public final class Hash160 implements Comparable<Hash160> {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof Hash160 hash && Arrays.equals(bytes, hash.bytes);
     }
 

@@ -5,6 +5,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /** A SHA-256 value: 32 bytes, compared as an unsigned big-endian number. Immutable. */
 public final class Hash256 implements Comparable<Hash256> {
@@ -116,7 +117,7 @@ public final class Hash256 implements Comparable<Hash256> {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof Hash256 hash && Arrays.equals(bytes, hash.bytes);
     }
 

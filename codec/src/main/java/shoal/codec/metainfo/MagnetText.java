@@ -35,13 +35,13 @@ final class MagnetText {
             throw new MalformedException("magnet link has no xt=" + V1 + "… and no xt=" + V2
                     + "…. Copy the whole link, and put it in quotes.");
         }
-        String root = last(link, "x.root").strip();
+        String own = last(link, "x.shoal").strip();
         String length = last(link, "xl").strip();
         List<String> names = MagnetLink.values(link, "dn");
         return new TorrentLink(
                 v1Hash,
                 v2Hash,
-                root.matches("\\p{XDigit}{64}") ? Hash256.parse(root) : null,
+                own.matches("\\p{XDigit}{64}") ? Hash256.parse(own) : null,
                 names.isEmpty() ? null : LinkText.decode(names.getLast().replace('+', ' ')),
                 length.matches("\\d{1,14}") ? Long.parseLong(length) : 0,
                 last(link, "x.file").strip(),
@@ -112,8 +112,8 @@ final class MagnetText {
         if (link.length() > 0) {
             text.add("xl=" + link.length());
         }
-        if (link.root() != null) {
-            text.add("x.root=" + link.root());
+        if (link.shoalHash() != null) {
+            text.add("x.shoal=" + link.shoalHash());
         }
         if (!link.choice().isEmpty()) {
             text.add("x.file=" + LinkText.encode(link.choice()));

@@ -1,11 +1,15 @@
 package shoal.codec.metainfo;
 
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 
@@ -15,9 +19,11 @@ import shoal.codec.base.MalformedException;
  */
 public final class Metainfo {
     /** Bytes of an info dictionary; a hybrid's carries SHA-1 hashes, ours about 200. */
-    public static final int MAX_INFO_BYTES = 1 << 20;
+    public static final int MAX_INFO_BYTES = 2 << 20;
 
     public static final int MAX_NAME_BYTES = 255;
+
+    private static final String FILE_OFFSET = "file offset";
 
     private final String name;
     private final Pieces pieces;
@@ -25,8 +31,42 @@ public final class Metainfo {
     private final byte[] pieceLayer;
     private final byte[] infoBytes;
     private final InfoHash infoHash;
+    private final @Nullable Provisional provisional;
+
+    /**
+     * What a file is fetched by when no v2 tree is to be had: the whole pieces of a v1 torrent that cover it. Its pieces root is a
+     * stand-in that no peer knows, until the file is whole and has been hashed.
+     *
+     * @param offset where the file begins in the first of these pieces
+     * @param expected the pieces root or v2-only info-hash that the file must turn out to have; null if nobody has said one
+     * @param sha1s 20 bytes a piece; read only
+     */
+    public record Provisional(
+            long offset, long length, @Nullable Hash256 expected, byte[] sha1s) {
+        public boolean isPiece(int piece, ByteBuffer data) {
+            MessageDigest digest = Hash160.sha1Digest();
+            digest.update(data.duplicate());
+            return Hash160.of(digest.digest(), 0).equals(Hash160.of(sha1s, piece * Hash160.SIZE_BYTES));
+        }
+
+        /** Whether the file that came of it is the expected one. */
+        public boolean allows(Metainfo file) {
+            return expected == null || expected.equals(file.piecesRoot) || expected.equals(file.infoHash.hash());
+        }
+    }
 
     private Metainfo(String name, Pieces pieces, Hash256 piecesRoot, byte[] pieceLayer, byte[] infoBytes) {
+        this(name, pieces, piecesRoot, pieceLayer, infoBytes, null);
+    }
+
+    private Metainfo(
+            String name,
+            Pieces pieces,
+            Hash256 piecesRoot,
+            byte[] pieceLayer,
+            byte[] infoBytes,
+            @Nullable Provisional provisional) {
+        this.provisional = provisional;
         this.name = name;
         this.pieces = pieces;
         this.piecesRoot = piecesRoot;
@@ -56,6 +96,61 @@ public final class Metainfo {
         return new Metainfo(name, tree.pieces(), tree.piecesRoot(), tree.pieceLayer(), info.encode());
     }
 
+    /** Of one file of a v1 or hybrid torrent, by its SHA-1 hashes. @throws MalformedException if the name is no {@link #checkName file name} */
+    public static Metainfo provisional(TorrentInfo torrent, TorrentInfo.File file, @Nullable Hash256 expected) {
+        Pieces all = torrent.pieces();
+        int first = (int) (file.offset() / all.pieceLength());
+        int last = (int) ((file.end() - 1) / all.pieceLength());
+        return ofProvisional(Bencode.Dict.of(Map.of(
+                "name",
+                Bencode.Bytes.ofText(file.name()),
+                "length",
+                new Bencode.Int(all.offsetOf(last) + all.sizeOf(last) - all.offsetOf(first)),
+                "piece length",
+                new Bencode.Int(all.pieceLength()),
+                "pieces",
+                Bencode.Bytes.of(torrent.sha1s(first, last - first + 1)),
+                FILE_OFFSET,
+                new Bencode.Int(file.offset() - all.offsetOf(first)),
+                "file length",
+                new Bencode.Int(file.length()),
+                "expected",
+                Bencode.Bytes.of(expected == null ? new byte[0] : expected.toBytes()))));
+    }
+
+    private static Metainfo ofProvisional(Bencode.Dict info) {
+        byte[] bytes = info.encode();
+        TorrentInfo span = TorrentInfo.parse(bytes);
+        long offset = info.requiredInt(FILE_OFFSET, 0, span.pieces().length() - 1);
+        byte[] expected = info.requiredBytes("expected").toBytes();
+        var provisional = new Provisional(
+                offset,
+                info.requiredInt("file length", 1, span.pieces().length() - offset),
+                expected.length == Hash256.SIZE_BYTES ? Hash256.of(expected) : null,
+                info.requiredBytes("pieces").toBytes());
+        return new Metainfo(
+                checkName(span.name()), span.pieces(), Hash256.sha256(bytes), new byte[0], bytes, provisional);
+    }
+
+    /** Reads what {@link #toTorrent} wrote into a store, which may be provisional. @throws MalformedException if it is torn */
+    public static Metainfo parseStored(byte[] torrent) {
+        return Bencode.parse(torrent) instanceof Bencode.Dict top
+                        && top.get("info") instanceof Bencode.Dict info
+                        && info.get("meta version") == null
+                        && info.get(FILE_OFFSET) != null
+                ? ofProvisional(info)
+                : parse(torrent);
+    }
+
+    /** Null for a file with a v2 tree. */
+    public @Nullable Provisional provisional() {
+        return provisional;
+    }
+
+    public boolean isProvisional() {
+        return provisional != null;
+    }
+
     /** The same file with Shoal's own info dictionary, which has version 2 alone. */
     public Metainfo plain() {
         return of(name, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));
@@ -63,7 +158,9 @@ public final class Metainfo {
 
     /** The same content under another name, and so with another info-hash. @throws MalformedException if it is no {@link #checkName file name} */
     public Metainfo named(String other) {
-        return other.equals(name) ? this : of(other, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));
+        return other.equals(name) || isProvisional()
+                ? this
+                : of(other, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));
     }
 
     /**
@@ -130,6 +227,15 @@ public final class Metainfo {
                     "'" + name + "' is no file name; slashes, colons and control characters are not allowed");
         }
         return name;
+    }
+
+    /** Whether {@link #checkName} takes it. */
+    public static boolean isName(String name) {
+        try {
+            return !checkName(name).isEmpty();
+        } catch (MalformedException noName) {
+            return false;
+        }
     }
 
     /** The file's name: 1..255 bytes of UTF-8, without separators. */
@@ -213,7 +319,7 @@ public final class Metainfo {
 
     /** The bytes of a .torrent file. */
     public byte[] toTorrent() {
-        Map<String, Bencode> layers = pieces.hasLayer()
+        Map<String, Bencode> layers = pieceLayer.length > 0
                 ? Map.of(Bencode.Bytes.of(piecesRoot.toBytes()).latin1(), Bencode.Bytes.of(pieceLayer))
                 : Map.of();
         return Bencode.Dict.of(Map.of("info", Bencode.parse(infoBytes), "piece layers", Bencode.Dict.of(layers)))

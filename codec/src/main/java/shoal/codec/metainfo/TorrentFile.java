@@ -17,8 +17,8 @@ import shoal.codec.base.WebAddress;
 
 /** Reads and writes the .torrent file of a {@link TorrentLink}. */
 final class TorrentFile {
-    /** A v1 torrent of Shoal's names its file's pieces root beside the info dictionary, as its magnet link does. */
-    private static final String ROOT = "x.root";
+    /** A v1 or hybrid torrent of Shoal's names its file's v2-only info-hash beside the info dictionary, as its magnet link does. */
+    private static final String SHOAL_HASH = "x.shoal";
 
     private TorrentFile() {}
 
@@ -49,7 +49,7 @@ final class TorrentFile {
         return new TorrentLink(
                 info.v1Hash(),
                 info.v2Hash(),
-                top.get(ROOT) instanceof Bencode.Bytes root && root.size() == Hash256.SIZE_BYTES
+                top.get(SHOAL_HASH) instanceof Bencode.Bytes root && root.size() == Hash256.SIZE_BYTES
                         ? Hash256.of(root.toBytes())
                         : null,
                 info.name(),
@@ -119,8 +119,9 @@ final class TorrentFile {
                     .forEach((root, layer) ->
                             layers.put(Bencode.Bytes.of(root.toBytes()).latin1(), Bencode.Bytes.of(layer)));
             top.put("piece layers", Bencode.Dict.of(layers).encode());
-        } else if (link.root() != null) {
-            top.put(ROOT, Bencode.Bytes.of(link.root().toBytes()).encode());
+        }
+        if (link.shoalHash() != null) {
+            top.put(SHOAL_HASH, Bencode.Bytes.of(link.shoalHash().toBytes()).encode());
         }
         var out = new ByteWriter();
         out.putByte('d');

@@ -38,8 +38,19 @@ public final class TorrentInfo {
             long offset,
             long length,
             @Nullable Hash256 root) {
+        /** What it is called on this machine: neither hidden, nor with a colon, which Windows does not allow. */
         public String name() {
-            return path.substring(path.lastIndexOf('/') + 1);
+            return path.substring(path.lastIndexOf('/') + 1).replaceAll("^\\.|:", "_");
+        }
+
+        /** Whether the hash is its pieces root, or the info-hash of the v2 torrent that Shoal makes of it. False without a root. */
+        public boolean isKnownAs(Hash256 hash) {
+            return root != null
+                    && (hash.equals(root)
+                            || Metainfo.of(name(), new MerkleTree.Result(Pieces.of(length), root, new byte[0]))
+                                    .infoHash()
+                                    .hash()
+                                    .equals(hash));
         }
 
         public long end() {
@@ -53,7 +64,7 @@ public final class TorrentInfo {
     private final boolean isPrivate;
     private final Pieces pieces;
     private final List<File> files;
-    private final byte[] sha1s;
+
     private final @Nullable Hash160 v1Hash;
     private final @Nullable InfoHash v2Hash;
 
@@ -103,10 +114,10 @@ public final class TorrentInfo {
         } catch (IllegalArgumentException refused) {
             throw new MalformedException("the torrent's " + refused.getMessage(), refused);
         }
-        sha1s = hasV1 ? info.requiredBytes("pieces").toBytes() : new byte[0];
-        if (hasV1 && sha1s.length != (long) Hash160.SIZE_BYTES * pieces.count()) {
+        int size = hasV1 ? info.requiredBytes("pieces").size() : 0;
+        if (hasV1 && size != (long) Hash160.SIZE_BYTES * pieces.count()) {
             throw new MalformedException(
-                    "'pieces' has " + sha1s.length + " bytes, expected 20 for each of " + pieces.count() + " pieces");
+                    "'pieces' has " + size + " bytes, expected 20 for each of " + pieces.count() + " pieces");
         }
         v1Hash = hasV1 ? Hash160.sha1(bytes) : null;
         v2Hash = hasV2 ? InfoHash.ofInfo(bytes) : null;
@@ -233,8 +244,11 @@ public final class TorrentInfo {
         return files;
     }
 
-    /** The SHA-1 hashes of neighbouring pieces. @throws IndexOutOfBoundsException for a torrent without version 1 */
+    /** The SHA-1 hashes of neighbouring pieces. @throws MalformedException for a torrent without version 1 */
     public byte[] sha1s(int firstPiece, int count) {
+        byte[] sha1s = ((Bencode.Dict) Bencode.parsePrefix(bytes, 0).value())
+                .requiredBytes("pieces")
+                .toBytes();
         Objects.checkFromIndexSize(firstPiece, count, sha1s.length / Hash160.SIZE_BYTES);
         return Arrays.copyOfRange(sha1s, firstPiece * Hash160.SIZE_BYTES, (firstPiece + count) * Hash160.SIZE_BYTES);
     }

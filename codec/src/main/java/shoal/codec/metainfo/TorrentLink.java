@@ -19,7 +19,7 @@ import shoal.codec.base.WebAddress;
 /**
  * What a magnet link or a .torrent file says: which torrent it is, and where its peers can be found. It has at least one info-hash.
  *
- * @param root the pieces root of its file, from Shoal's own {@code x.root=}. Shoal's peers find a file by it, whatever the torrent.
+ * @param shoalHash from {@code x.shoal=}: the file's v2-only info-hash or its pieces root. Shoal's peers of every version find the file by it, and it confirms v1 pieces.
  * @param name a label, which need not be a file's name
  * @param length from {@code xl=}; 0 if it is not known
  * @param choice which model of several is meant: a type such as Q4_K_M, or a path; empty for the default
@@ -31,7 +31,7 @@ import shoal.codec.base.WebAddress;
 public record TorrentLink(
         @Nullable Hash160 v1Hash,
         @Nullable InfoHash v2Hash,
-        @Nullable Hash256 root,
+        @Nullable Hash256 shoalHash,
         @Nullable String name,
         long length,
         String choice,
@@ -63,7 +63,7 @@ public record TorrentLink(
         return new TorrentLink(
                 info.v1Hash(),
                 info.v2Hash(),
-                info.v1Hash() == null ? null : file.piecesRoot(),
+                info.v1Hash() == null ? null : file.plain().infoHash().hash(),
                 file.name(),
                 info.v1Hash() == null ? 0 : file.length(),
                 "",
@@ -102,12 +102,19 @@ public record TorrentLink(
         }
     }
 
+    /** The same for an address that the user typed. @throws MalformedException if it is none */
+    public static URI parseTracker(String text) {
+        return tracker(text)
+                .orElseThrow(() -> new MalformedException("'" + WebAddress.shown(text)
+                        + "' is no tracker. Write it like http://HOST/announce, udp://HOST:PORT or wss://HOST."));
+    }
+
     /** The same torrent with more sources, which go first. */
     public TorrentLink with(List<URI> moreTrackers, List<Endpoint> morePeers, List<URI> moreWebSeeds) {
         return new TorrentLink(
                 v1Hash,
                 v2Hash,
-                root,
+                shoalHash,
                 name,
                 length,
                 choice,
@@ -121,10 +128,10 @@ public record TorrentLink(
 
     public TorrentLink withChoice(String other) {
         return new TorrentLink(
-                v1Hash, v2Hash, root, name, length, other, selected, trackers, peers, webSeeds, info, layers);
+                v1Hash, v2Hash, shoalHash, name, length, other, selected, trackers, peers, webSeeds, info, layers);
     }
 
-    public TorrentLink withRoot(Hash256 other) {
+    public TorrentLink withShoalHash(Hash256 other) {
         return new TorrentLink(
                 v1Hash, v2Hash, other, name, length, choice, selected, trackers, peers, webSeeds, info, layers);
     }
@@ -138,7 +145,7 @@ public record TorrentLink(
         return new TorrentLink(
                 found.v1Hash(),
                 found.v2Hash(),
-                root,
+                shoalHash,
                 name,
                 length,
                 choice,
@@ -159,6 +166,11 @@ public record TorrentLink(
         return Stream.of(v1Hash, v2Hash == null ? null : Hash160.truncated(v2Hash.hash()))
                 .filter(Objects::nonNull)
                 .toList();
+    }
+
+    /** The hash to ask Shoal's peers for; null for a v1 torrent of somebody else's making. */
+    public @Nullable Hash256 hashForShoal() {
+        return shoalHash != null ? shoalHash : v2Hash == null ? null : v2Hash.hash();
     }
 
     /** One of its info-hashes in hexadecimal digits. */

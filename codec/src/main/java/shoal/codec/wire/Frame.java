@@ -267,7 +267,9 @@ public sealed interface Frame {
      * @param pieceLayer the hashes of all pieces, 32 bytes each; empty for a file of one piece
      */
     record Metadata(ByteBuffer info, ByteBuffer pieceLayer) implements Frame {
-        public static final int MAX_INFO_BYTES = 64 * 1024;
+        /** A hybrid torrent has 20 bytes for each piece. Early nodes take 64 KiB, and get more only if they ask by a hybrid's hash. */
+        public static final int MAX_INFO_BYTES = 2 * 1024 * 1024;
+
         public static final int MAX_PIECE_LAYER_BYTES = 2 * 1024 * 1024;
 
         public Metadata {

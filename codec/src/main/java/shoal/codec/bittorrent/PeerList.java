@@ -1,0 +1,104 @@
+package shoal.codec.bittorrent;
+
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import shoal.codec.base.Endpoint;
+
+/** The addresses that are known for one torrent, and when each may be dialled. The pause after a failure doubles. */
+public final class PeerList {
+    public static final int MAX_ADDRESSES = 1000;
+
+    private static final long FIRST_PAUSE_NANOS = 500_000_000L;
+    /** An address that the user named is tried every 16 s, and never forgotten. */
+    private static final int MAX_NAMED_DOUBLINGS = 5;
+
+    private static final int MAX_DOUBLINGS = 10;
+    private static final int MAX_SHOWN = 8;
+
+    private static final class Entry {
+        boolean named;
+        boolean busy;
+        int failures;
+        long dueNanos = Long.MIN_VALUE;
+        String status = "not tried yet";
+    }
+
+    private final Map<Endpoint, Entry> entries = new LinkedHashMap<>();
+
+    /** Takes an address in. A full list first forgets the address that has failed most often, if one has. */
+    public void add(Endpoint address, boolean named) {
+        if (!entries.containsKey(address) && entries.size() >= MAX_ADDRESSES && !forgetWorst()) {
+            return;
+        }
+        entries.computeIfAbsent(address, _ -> new Entry()).named |= named;
+    }
+
+    private boolean forgetWorst() {
+        return entries.entrySet().stream()
+                .filter(each -> !each.getValue().busy && !each.getValue().named && each.getValue().failures > 0)
+                .max(Comparator.comparingInt(each -> each.getValue().failures))
+                .map(worst -> entries.remove(worst.getKey()))
+                .isPresent();
+    }
+
+    /** Up to so many addresses to dial now. Each counts as busy until it has {@link #ended}. */
+    public List<Endpoint> take(int most, long nowNanos) {
+        List<Endpoint> due = entries.entrySet().stream()
+                .filter(each -> !each.getValue().busy && each.getValue().dueNanos <= nowNanos)
+                .sorted(Comparator.comparingInt(each -> each.getValue().named ? -1 : each.getValue().failures))
+                .limit(Math.max(0, most))
+                .map(Map.Entry::getKey)
+                .toList();
+        due.forEach(this::occupy);
+        return due;
+    }
+
+    /** A peer that listens there is connected, or being dialled. Says whether the address was free. */
+    public boolean occupy(Endpoint address) {
+        add(address, false);
+        Entry entry = entries.get(address);
+        if (entry == null || entry.busy) {
+            return false;
+        }
+        entry.busy = true;
+        entry.status = "does not answer yet";
+        return true;
+    }
+
+    /** The handshake has succeeded. The address is left out of {@link #describe} while the connection lasts. */
+    public void talks(Endpoint address) {
+        Entry entry = entries.get(address);
+        if (entry != null) {
+            entry.status = "";
+        }
+    }
+
+    /**
+     * The attempt or the connection is over.
+     *
+     * @param useful whether pieces travelled, which starts the pauses anew
+     * @param notBeforeNanos the end of a ban; any earlier time for none
+     */
+    public void ended(Endpoint address, String why, boolean useful, long notBeforeNanos, long nowNanos) {
+        Entry entry = entries.get(address);
+        if (entry != null) {
+            entry.busy = false;
+            entry.status = why;
+            entry.failures = useful ? 0 : entry.failures;
+            long pause =
+                    FIRST_PAUSE_NANOS << Math.min(entry.failures++, entry.named ? MAX_NAMED_DOUBLINGS : MAX_DOUBLINGS);
+            entry.dueNanos = Math.max(notBeforeNanos, nowNanos + pause);
+        }
+    }
+
+    /** The first few addresses that are not connected, each with the reason. */
+    public Stream<String> describe() {
+        return entries.entrySet().stream()
+                .filter(each -> !each.getValue().status.isEmpty())
+                .limit(MAX_SHOWN)
+                .map(each -> each.getKey() + " (" + each.getValue().status + ")");
+    }
+}

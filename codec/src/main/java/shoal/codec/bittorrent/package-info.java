@@ -1,0 +1,5 @@
+/** The peer wire of BitTorrent and its extensions, as torrent clients and WebTorrent speak it. */
+@NullMarked
+package shoal.codec.bittorrent;
+
+import org.jspecify.annotations.NullMarked;
