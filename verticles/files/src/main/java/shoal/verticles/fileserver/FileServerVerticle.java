@@ -216,6 +216,16 @@ public final class FileServerVerticle extends VerticleBase {
                 .filter(StoredFile::isWhole)
                 .filter(file -> isCalled(file.metainfo(), name))
                 .toList();
+        if (found.isEmpty() && name.matches("\\p{XDigit}{64}")) {
+            found = store
+                    .torrents()
+                    .findHybrid(Hash256.parse(name))
+                    .flatMap(hybrid -> store.find(hybrid.piecesRoot())
+                            .map(file -> new StoredFile(file.path(), hybrid, file.verified())))
+                    .filter(StoredFile::isWhole)
+                    .stream()
+                    .toList();
+        }
         for (StoredFile file : found) {
             store.requireUnchanged(file.piecesRoot());
         }

@@ -34,6 +34,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.store.Confirmation;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -87,6 +88,9 @@ final class Fetch implements Sources.Listener {
     private boolean identifying;
     private @Nullable Metainfo metainfo;
     private @Nullable PieceTransfer transfer;
+    private @Nullable ForeignPeers foreign;
+    private @Nullable Metainfo confirmed;
+    private @Nullable Metainfo described;
     private long lookedNanos = Long.MIN_VALUE / 2;
     private boolean looking;
     private @Nullable String lacks; // why what is on this machine is not enough, once it has been looked through
@@ -160,10 +164,23 @@ final class Fetch implements Sources.Listener {
         }
         if (partial != null) {
             accept(partial.metainfo());
+        } else if (described != null) {
+            accept(named(described));
         } else if (sources.isEmpty() && !settings.lookIn.isEmpty()) {
             identify();
         }
         beat();
+    }
+
+    /** A torrent has told what the hash stands for. A provisional file is no answer for a fetch that waits for pieces under the true hash. */
+    void described(Metainfo file) {
+        if (over || metainfo != null || file.isProvisional() && !(part() instanceof Local.Part.Metadata)) {
+            return;
+        }
+        described = file;
+        if (beat >= 0 && !deciding) {
+            accept(named(file));
+        }
     }
 
     /** Nobody is there to say what the hash stands for: perhaps a file that is here does. */
@@ -204,6 +221,10 @@ final class Fetch implements Sources.Listener {
         }
         sources.end();
         Metainfo known = metainfo;
+        if (foreign != null && known != null) {
+            foreign.end();
+            bus.tell(Addresses.FETCH_CLOSED, new Local.FetchClosed(known.piecesRoot(), foreign, confirmed));
+        }
         if (holds && known != null) {
             vertx.executeBlocking(
                     () -> {
@@ -220,9 +241,10 @@ final class Fetch implements Sources.Listener {
     private void beat() {
         long now = MachineDriver.nowNanos();
         if (metainfo == null && !identifying && !deciding && now - startNanos > settings.stallSeconds * 1000L * MILLI) {
-            fail("nobody who was asked within " + settings.stallSeconds + " s gave its metadata"
-                    + (wanted.isUnnamed() ? "" : " (" + wanted.hash().toShortHex() + ")") + ". Asked: " + sources
-                    + ". Start somebody who seeds it, or name one.");
+            failAfterAsking(
+                    "nobody who was asked within " + settings.stallSeconds + " s gave its metadata"
+                            + (wanted.isUnnamed() ? "" : " (" + wanted.hash().toShortHex() + ")"),
+                    ". Start somebody who seeds it, or name one.");
             return;
         }
         if (now - lookedNanos > LOOK_NANOS) {
@@ -265,9 +287,27 @@ final class Fetch implements Sources.Listener {
                 }
                 beat();
             } else if (lacks != null && sources.isEmpty()) {
-                fail(lacks + ". Nobody is known who could be asked: name somebody who has it.");
+                String reason = lacks + ". Nobody is known who could be asked: name somebody who has it.";
+                torrentSources(key).onSuccess(others -> {
+                    if (others.isEmpty() && sources.isEmpty()) {
+                        fail(reason);
+                    }
+                });
             }
         });
+    }
+
+    /** Whom the torrent verticle has asked; empty where it has nobody to ask, or does not run. */
+    private Future<String> torrentSources(Hash256 key) {
+        return bus.ask(Addresses.TORRENT_SOURCES, key).otherwise("");
+    }
+
+    /** Fails with a line that names everybody who was asked. */
+    private void failAfterAsking(String cause, String remedy) {
+        torrentSources(metainfo == null ? wanted.hash() : metainfo.piecesRoot())
+                .onSuccess(others -> fail(cause + ". Asked: "
+                        + (others.isEmpty() ? sources : sources.isEmpty() ? others : sources + ", " + others)
+                        + remedy));
     }
 
     @Override
@@ -364,7 +404,7 @@ final class Fetch implements Sources.Listener {
             }
             case Frame.PieceData data -> {
                 if (transfer != null) {
-                    transfer.arrived(source, data);
+                    transfer.arrived(source, data, source.stream == null ? null : source.stream.lease());
                 }
             }
             case Frame.PieceRefused refusal -> {
@@ -388,6 +428,7 @@ final class Fetch implements Sources.Listener {
 
     private void listed(Source source, List<Frame.FileEntry> files) {
         source.listed = true;
+        source.files = files;
         source.offersFile = files.stream()
                 .anyMatch(file -> file.infoHash().equals(wanted.hash())
                         || file.piecesRoot().equals(wanted.hash()));
@@ -441,6 +482,9 @@ final class Fetch implements Sources.Listener {
             } else {
                 LOG.warn("[TORRENT] dropped {}: {}", source, result.cause().getMessage());
                 sources.dropForLong(source, String.valueOf(result.cause().getMessage()));
+                if (described != null) {
+                    described(described);
+                }
                 sources.forEach(this::askOn);
             }
         });
@@ -500,7 +544,7 @@ final class Fetch implements Sources.Listener {
     private StoredFile begin(Metainfo known) throws IOException {
         store.hold(known.piecesRoot(), FETCHING);
         holds = true;
-        if (wanted.folder() != null) {
+        if (wanted.folder() != null && !known.isProvisional()) {
             store.adoptIfThere(wanted.folder().resolve(known.name()), known.piecesRoot());
         }
         return store.begin(known, 0); // there is room to make once it is known which pieces are needed
@@ -521,6 +565,10 @@ final class Fetch implements Sources.Listener {
                 settings.download.withGiveUpNanos(settings.stallSeconds * 1000L * MILLI),
                 settings.limit,
                 new Pieces());
+        if (!(part() instanceof Local.Part.Metadata)) {
+            foreign = new ForeignPeers(vertx.getOrCreateContext(), transfer, sources, settings, begun.metainfo());
+            bus.tell(Addresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
+        }
         next(begun);
     }
 
@@ -546,17 +594,26 @@ final class Fetch implements Sources.Listener {
                 begun = true;
                 bus.tell(Addresses.FETCH_BEGUN, new Local.FetchBegun(wanted.hash(), here.piecesRoot()));
             }
-            Objects.requireNonNull(transfer).want(step.need.pieces(), step.now.verified(), local, lastPart);
+            boolean tells = lastPart && !(part() instanceof Local.Part.Metadata);
+            Objects.requireNonNull(transfer).want(step.need.pieces(), step.now.verified(), local, tells);
             look();
             sources.forEach(this::askOn);
         });
     }
 
     private Step find(StoredFile here) throws IOException {
+        Bitfield none = Bitfield.none(here.verified().size());
+        if (part() instanceof Local.Part.Metadata) {
+            return new Step(PartNeeds.of(here, part()), here, none);
+        }
+        if (here.metainfo().isProvisional()) { // Only the whole file can be confirmed.
+            store.begin(here.metainfo());
+            return new Step(PartNeeds.of(here, new Local.Part.Whole()), here, none);
+        }
         List<Path> versions = lookIn.otherVersions(here.metainfo());
         PartNeeds.Need need = versions.isEmpty() ? PartNeeds.of(here, part()) : PartNeeds.headerFirst(here, part());
         if (here.verified().containsAll(need.pieces())) {
-            return new Step(need, here, Bitfield.none(here.verified().size()));
+            return new Step(need, here, none);
         }
         StoredFile now = lookIn.take(here.metainfo(), need.pieces(), _ -> {});
         if (need.isLast()) {
@@ -582,7 +639,11 @@ final class Fetch implements Sources.Listener {
 
         @Override
         public void drop(Source source, String why) {
-            sources.drop(source, why);
+            if (source.foreign != null) {
+                Objects.requireNonNull(foreign).drop(source, why);
+            } else {
+                sources.drop(source, why);
+            }
         }
 
         @Override
@@ -609,7 +670,7 @@ final class Fetch implements Sources.Listener {
             String remedy = cause.endsWith(" is kept")
                     ? "."
                     : ". What is here is kept; start it again when a source can give the rest.";
-            fail(cause + lacking + ". Asked: " + sources + remedy);
+            failAfterAsking(cause + lacking, remedy);
         }
     }
 
@@ -625,20 +686,41 @@ final class Fetch implements Sources.Listener {
         reach(Milestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
         PieceTransfer pieces = Objects.requireNonNull(transfer);
         var from = pieces.from();
-        vertx.executeBlocking(() -> store.settle(root), false)
+        vertx.executeBlocking(() -> settle(root), false)
                 .onFailure(this::failWith)
                 .onSuccess(file -> {
                     Metainfo known = file.metainfo();
+                    confirmed = known.piecesRoot().equals(root) ? null : known;
                     reach(Milestone.FILE_SAVED, wanted.name() + " saved to " + file.path());
                     end();
                     if (file.isWhole()) {
                         bus.tell(
                                 Addresses.FILE_STORED,
-                                new Local.FileStored(root, known.infoHash().hash(), known.name(), known.length()));
+                                new Local.FileStored(
+                                        known.piecesRoot(), known.infoHash().hash(), known.name(), known.length()));
                     }
                     done.tryComplete(new Local.FileFetched(
-                            root, file.path(), file.isWhole() ? known.length() : pieces.wantedBytes(), from));
+                            known.piecesRoot(),
+                            file.path(),
+                            file.isWhole() ? known.length() : pieces.wantedBytes(),
+                            from));
                 });
+    }
+
+    private StoredFile settle(Hash256 root) throws IOException {
+        StoredFile file = store.settle(root);
+        Metainfo.Provisional provisional = file.metainfo().provisional();
+        if (provisional == null || part() instanceof Local.Part.Metadata) {
+            return file;
+        }
+        StoredFile whole = Confirmation.confirm(store, file);
+        if (provisional.expected() == null) {
+            LOG.warn(
+                    "{} comes from a v1 torrent: only SHA-1 vouches for it, which a torrent's maker can forge. Its pieces root is {}; compare that with a copy you trust.",
+                    whole.metainfo().name(),
+                    whole.piecesRoot());
+        }
+        return whole;
     }
 
     private void reach(Milestone milestone, String text) {

@@ -86,6 +86,12 @@ public final class PieceFetcherVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         bus.answerLocally(Addresses.FETCH, this::fetch);
+        bus.listen(Addresses.FILE_DESCRIBED, news -> {
+            Fetch fetch = running.get(news.hash());
+            if (fetch != null) {
+                fetch.described(news.file());
+            }
+        });
         bus.listen(Addresses.FETCH_FIRST, wish -> {
             Fetch fetch = running.get(wish.piecesRoot());
             if (fetch != null) {

@@ -29,6 +29,8 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.ForeignPeer;
+import shoal.verticles.peer.Lease;
 import shoal.verticles.store.ShardStore;
 
 /**
@@ -91,6 +93,10 @@ final class PieceTransfer {
     private long earlierPeers;
     private long earlierOrigin;
     private long earlierWeb;
+    /** The part of the peers' bytes that came from torrent clients and tabs. */
+    private final Map<Local.Source, Long> foreignBytes = new EnumMap<>(Local.Source.class);
+
+    private final BitSet counted = new BitSet();
     private long localBytes;
     private long wantedBytes;
     private boolean tells;
@@ -181,7 +187,22 @@ final class PieceTransfer {
         if (!isOurs(holding.piecesRoot())) {
             return;
         }
-        Bitfield has = Bitfield.parse(Frame.copy(holding.bitfield()), shape.count());
+        // A foreign torrent may have another piece length than the peer's. Blocks are the same, so a whole file is of
+        // use all the same.
+        source.cutsOtherwise = source.files.stream()
+                .filter(file -> isOurs(file.piecesRoot()))
+                .findFirst()
+                .filter(file ->
+                        !metainfo.plain().named(file.name()).infoHash().hash().equals(file.infoHash()))
+                .isPresent();
+        join(
+                source,
+                source.cutsOtherwise
+                        ? Bitfield.all(shape.count())
+                        : Bitfield.parse(Frame.copy(holding.bitfield()), shape.count()));
+    }
+
+    void join(Source source, Bitfield has) {
         PeerKey key = Objects.requireNonNull(source.key);
         source.joined = true;
         source.failures = 0;
@@ -204,23 +225,27 @@ final class PieceTransfer {
     }
 
     void has(Source source, Frame.Have have) {
-        if (source.joined && isOurs(have.piecesRoot())) {
-            BitSet holding = holdings.get(Objects.requireNonNull(source.key));
-            if (holding != null && have.firstPiece() <= shape.count() - have.pieceCount()) {
-                holding.set(have.firstPiece(), have.firstPiece() + have.pieceCount());
-            }
-            feed(new Input.PeerHas(Objects.requireNonNull(source.key), have.firstPiece(), have.pieceCount()));
+        if (source.joined && isOurs(have.piecesRoot()) && !source.cutsOtherwise) {
+            has(source, have.firstPiece(), have.pieceCount());
         }
     }
 
+    void has(Source source, int firstPiece, int pieceCount) {
+        BitSet holding = holdings.get(Objects.requireNonNull(source.key));
+        if (holding != null && firstPiece <= shape.count() - pieceCount) {
+            holding.set(firstPiece, firstPiece + pieceCount);
+        }
+        feed(new Input.PeerHas(Objects.requireNonNull(source.key), firstPiece, pieceCount));
+    }
+
     void placed(Source source, Frame.Placed placed) {
-        if (source.joined && isOurs(placed.piecesRoot())) {
+        if (source.joined && isOurs(placed.piecesRoot()) && !source.cutsOtherwise) {
             feed(new Input.PeerPlaced(Objects.requireNonNull(source.key), placed.firstPiece(), placed.pieceCount()));
         }
     }
 
     /** @throws MalformedException if these are no whole blocks of the file */
-    void arrived(Source source, Frame.PieceData data) {
+    void arrived(Source source, Frame.PieceData data, @Nullable Lease lease) {
         if (!source.joined || !isOurs(data.piecesRoot())) {
             return;
         }
@@ -231,7 +256,7 @@ final class PieceTransfer {
                     + "a file of " + shape.length() + " bytes");
         }
         listener.firstData(source);
-        source.keep(shape, data.firstBlock(), data.data());
+        source.keep(shape, data.firstBlock(), data.data(), lease);
         feed(new Input.BlocksArrived(Objects.requireNonNull(source.key), data.firstBlock(), count));
     }
 
@@ -303,7 +328,7 @@ final class PieceTransfer {
     }
 
     private void tellNews(Source source) {
-        if (source.stream != null && !source.news.isEmpty()) {
+        if (source.stream != null && !source.news.isEmpty() && !source.cutsOtherwise) {
             source.stream.send(Frame.Have.ofAll(metainfo.piecesRoot(), source.news));
         }
         source.news.clear();
@@ -360,6 +385,7 @@ final class PieceTransfer {
     }
 
     private void written(List<Whole> batch, BitSet right) {
+        right.stream().mapToObj(batch::get).forEach(this::count);
         feed(new Input.PiecesVerified(right.stream()
                 .mapToObj(batch::get)
                 .map(next -> new Download.Copy(next.peer, next.piece))
@@ -369,6 +395,17 @@ final class PieceTransfer {
             next.source.badPiece = next.piece;
             feed(new Input.PieceRefused(next.peer, next.piece));
         }
+    }
+
+    private void count(Whole verified) {
+        ForeignPeer foreign = verified.source.foreign;
+        if (foreign != null && !counted.get(verified.piece)) {
+            foreignBytes.merge(
+                    foreign.isBrowser() ? Local.Source.BROWSER : Local.Source.TORRENT,
+                    (long) shape.sizeOf(verified.piece),
+                    Long::sum);
+        }
+        counted.set(verified.piece);
     }
 
     private void ban(@Nullable Source source, Download.BanReason reason, long untilNanos) {
@@ -393,7 +430,9 @@ final class PieceTransfer {
         Download.Totals totals = download == null ? new Download.Totals(0, 0, 0, 0, 0) : download.totals();
         from.put(Local.Source.LOCAL, localBytes);
         from.put(Local.Source.RENDEZVOUS, earlierOrigin + totals.origin());
-        from.put(Local.Source.PEERS, earlierPeers + totals.peers());
+        long foreign = foreignBytes.values().stream().mapToLong(Long::longValue).sum();
+        from.put(Local.Source.PEERS, Math.max(0, earlierPeers + totals.peers() - foreign));
+        from.putAll(foreignBytes);
         from.put(Local.Source.HTTP, earlierWeb + totals.web());
         return Map.copyOf(from);
     }

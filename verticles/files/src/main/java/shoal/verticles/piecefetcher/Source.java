@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -14,6 +15,7 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.SourceClass;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
+import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.peer.PeerConnection;
@@ -38,6 +40,7 @@ final class Source {
 
     final @Nullable Endpoint address;
     final @Nullable WebServer web;
+    final @Nullable ForeignPeer foreign;
     final ArrayDeque<Question> questions = new ArrayDeque<>();
     /** Block counts of requests not answered yet, by first block. */
     final Map<Long, Integer> requested = new HashMap<>();
@@ -69,6 +72,11 @@ final class Source {
     int badPiece = -1;
     boolean listed;
     boolean offersFile;
+    /** The whole files that it has listed. */
+    List<Frame.FileEntry> files = List.of();
+    /** It may cut the file into pieces of another length, so their numbers mean nothing here. */
+    boolean cutsOtherwise;
+
     boolean joined;
 
     private static final class PieceBuffer {
@@ -105,10 +113,20 @@ final class Source {
     Source(WebServer web) {
         this.web = web;
         address = null;
+        foreign = null;
+    }
+
+    /** A torrent client or a tab, for as long as it answers requests. */
+    Source(ForeignPeer foreign, PeerKey key) {
+        this.foreign = foreign;
+        this.key = key;
+        web = null;
+        address = null;
     }
 
     Source(@Nullable Contact contact, @Nullable Endpoint address) {
         web = null;
+        foreign = null;
         this.contact = contact;
         this.address = address;
         id = contact == null ? null : contact.id();
@@ -139,6 +157,10 @@ final class Source {
             stream.send(frame);
         } else if (seed != null) {
             seed.send(frame);
+        } else if (foreign != null && frame instanceof Frame.RequestPiece request) {
+            foreign.request(request.firstBlock(), request.blockCount());
+        } else if (foreign != null && frame instanceof Frame.CancelRequest cancel) {
+            foreign.cancel(cancel.firstBlock(), cancel.blockCount());
         }
     }
 
@@ -180,10 +202,10 @@ final class Source {
         }
     }
 
-    /** Keeps the bytes of pieces that are expected. A piece that comes in one frame is not copied. */
-    void keep(Pieces shape, long firstBlock, ByteBuffer data) {
+    /** Keeps the bytes of pieces that are expected. A piece that comes in one frame is not copied. @param lease null where the bytes are not lent */
+    void keep(Pieces shape, long firstBlock, ByteBuffer data, @Nullable Lease lease) {
         requested.remove(firstBlock);
-        Lease lease = stream == null ? null : stream.lease();
+
         long offset = firstBlock * Pieces.BLOCK_SIZE;
         int last = shape.pieceOfBlock(firstBlock + (data.remaining() - 1) / Pieces.BLOCK_SIZE);
         for (int piece = shape.pieceOfBlock(firstBlock); piece <= last; piece++) {
@@ -222,6 +244,9 @@ final class Source {
     /** Who it is, as far as that is known, for a reader. */
     @Override
     public String toString() {
+        if (foreign != null) {
+            return foreign.toString();
+        }
         return peer != null ? peer.toString() : String.valueOf(contact != null ? contact : web != null ? web : address);
     }
 }

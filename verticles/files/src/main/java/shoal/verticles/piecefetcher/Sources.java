@@ -117,11 +117,25 @@ final class Sources {
         }
     }
 
-    /** A web server. */
+    /** A web server. One that is known already learns the torrent's files, and is tried again at once. */
     void add(WebServer web) {
+        for (Source source : all) {
+            if (source.web != null && source.web.address().equals(web.address())) {
+                if (source.web.takeFilesOf(web)) {
+                    drop(source, "not tried yet");
+                    source.nextTryNanos = 0;
+                }
+                return;
+            }
+        }
         if (all.size() < max) {
             all.add(new Source(web));
         }
+    }
+
+    /** A key that no source has. */
+    PeerKey newKey() {
+        return new PeerKey(nextKey++);
     }
 
     boolean isEmpty() {
@@ -153,7 +167,7 @@ final class Sources {
         if (web != null) {
             source.state = Source.State.TALKING;
             if (source.key == null) {
-                source.key = new PeerKey(nextKey++);
+                source.key = newKey();
             }
             Context context = Objects.requireNonNull(Vertx.currentContext(), "a fetch has a context");
             source.seed = new WebSeed(web, known, new WebSeed.Listener() {
@@ -212,7 +226,7 @@ final class Sources {
         source.state = Source.State.TALKING;
         source.stream = stream;
         source.lastWord = "has not said what it has";
-        source.key = keys.computeIfAbsent(Objects.requireNonNull(source.id), _ -> new PeerKey(nextKey++));
+        source.key = keys.computeIfAbsent(Objects.requireNonNull(source.id), _ -> newKey());
         stream.onClose(() -> {
             if (source.stream == stream) {
                 apart(source, "closed the stream");

@@ -2,6 +2,7 @@ package shoal.verticles.piecefetcher;
 
 import java.io.IOException;
 import java.net.URI;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Torrent;
+import shoal.verticles.peer.ForeignSources;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
@@ -36,6 +38,9 @@ final class WebServer {
     private final URI address;
     private final @Nullable String likelyName;
     private final Map<String, RemoteFile> files = new ConcurrentHashMap<>();
+    /** The files of a torrent's folder that the stored file lies in; empty where the server has it as one file. */
+    private volatile List<ForeignSources.WebFile> parts = List.of();
+
     private volatile boolean byHash;
     private int concurrency = MAX_CONCURRENT;
     private int ranges;
@@ -45,6 +50,23 @@ final class WebServer {
         this.client = client;
         this.address = address;
         this.likelyName = likelyName;
+    }
+
+    static WebServer ofTorrent(WebClient client, URI address, List<ForeignSources.WebFile> parts) {
+        var server = new WebServer(client, address, null);
+        server.parts = List.copyOf(parts);
+        return server;
+    }
+
+    URI address() {
+        return address;
+    }
+
+    /** Says whether that changes what is asked for. */
+    boolean takeFilesOf(WebServer other) {
+        boolean differs = !other.parts.isEmpty() && !parts.equals(other.parts);
+        parts = differs ? other.parts : parts;
+        return differs;
     }
 
     /** How many requests may run at once. */
@@ -85,18 +107,28 @@ final class WebServer {
     }
 
     byte[] range(Metainfo metainfo, long offset, int size) throws IOException {
-        boolean askedByHash = byHash;
-        RemoteFile file = files.computeIfAbsent(
-                askedByHash ? metainfo.piecesRoot().toHex() : metainfo.name(),
-                name -> new RemoteFile(client, locate(name, "")));
-        String range = offset + "-" + (offset + size - 1);
-        try (WebResponse response = file.get(Map.of("Range", "bytes=" + range), TIMEOUT)) {
-            requireRange(response, "bytes " + range + "/" + metainfo.length());
-            var bytes = new byte[size];
-            if (response.body().readNBytes(bytes, 0, size) < size) {
-                throw new IOException("sent less than it said");
+        var bytes = new byte[size];
+        List<ForeignSources.WebFile> folder = parts;
+        for (ForeignSources.WebFile part : folder) {
+            long from = Math.max(offset, part.offset());
+            long to = Math.min(offset + size, part.offset() + part.length());
+            if (from < to) {
+                read(
+                        part.path(),
+                        part.length(),
+                        from - part.offset(),
+                        ByteBuffer.wrap(bytes, (int) (from - offset), (int) (to - from)));
             }
-            countRange();
+        }
+        boolean askedByHash = byHash;
+        try {
+            if (folder.isEmpty()) {
+                read(
+                        askedByHash ? metainfo.piecesRoot().toHex() : metainfo.name(),
+                        metainfo.length(),
+                        offset,
+                        ByteBuffer.wrap(bytes));
+            }
             return bytes;
         } catch (HttpStatusException refusal) {
             if (refusal.status() != 409 || askedByHash || !isFolder()) {
@@ -104,6 +136,19 @@ final class WebServer {
             }
             byHash = true; // Shoal's own server has several files of this name.
             return range(metainfo, offset, size);
+        }
+    }
+
+    private void read(String path, long length, long offset, ByteBuffer target) throws IOException {
+        RemoteFile file = files.computeIfAbsent(path, _ -> new RemoteFile(client, locate(path, "")));
+        int size = target.remaining();
+        String range = offset + "-" + (offset + size - 1);
+        try (WebResponse response = file.get(Map.of("Range", "bytes=" + range), TIMEOUT)) {
+            requireRange(response, "bytes " + range + "/" + length);
+            if (response.body().readNBytes(target.array(), target.position(), size) < size) {
+                throw new IOException("sent less than it said");
+            }
+            countRange();
         }
     }
 
@@ -128,9 +173,11 @@ final class WebServer {
 
     /** Name and ending go before the query, which may sign a whole folder. */
     private URI locate(String name, String ending) {
-        String path = address.getRawPath().isEmpty() ? "/" : address.getRawPath();
+        // The web seed of a torrent's folder is a folder too, with a slash or without.
+        boolean below = isFolder() || name.contains("/");
+        String path = address.getRawPath() + (below && !address.getRawPath().endsWith("/") ? "/" : "");
         return URI.create(address.getScheme() + "://" + address.getRawAuthority() + path
-                + (isFolder() ? LinkText.encode(name) : "") + ending
+                + (below ? LinkText.encode(name).replace("%2F", "/") : "") + ending
                 + (address.getRawQuery() == null ? "" : "?" + address.getRawQuery()));
     }
 

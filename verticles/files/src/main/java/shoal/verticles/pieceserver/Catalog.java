@@ -55,7 +55,7 @@ final class Catalog {
 
     /** What was here before the process: taken up, and told in one go. */
     void addAtStart(List<StoredFile> found) {
-        found.forEach(this::take);
+        found.stream().filter(file -> !file.metainfo().isProvisional()).forEach(this::take);
         List<Metainfo> whole = wholeFiles().toList();
         int primary = 0;
         int last = -1;
@@ -125,6 +125,9 @@ final class Catalog {
 
     /** Takes up what the store has, and tells the DHT of what is new. */
     void add(StoredFile file) {
+        if (file.metainfo().isProvisional()) {
+            return; // Shoal's peers could not verify it.
+        }
         boolean first = !seeded.containsKey(file.piecesRoot());
         boolean isNew = take(file);
         Metainfo named = file.metainfo();
@@ -228,6 +231,20 @@ final class Catalog {
                     found.ifPresent(this::add);
                     return found.map(file -> seeded.get(file.piecesRoot())).orElse(null);
                 });
+    }
+
+    /** What is asked for by pieces root, by info-hash, or by the v2 info-hash of its hybrid torrent; null if it is not here. */
+    Future<Frame.@Nullable Metadata> metadata(Hash256 hash) {
+        Seeded taken = known(hash);
+        return (taken != null ? Future.<@Nullable Seeded>succeededFuture(taken) : lookUp(hash))
+                .compose(file -> file != null
+                        ? Future.succeededFuture(file.metadata(hash))
+                        : vertx.executeBlocking(
+                                () -> store.torrents()
+                                        .findHybrid(hash)
+                                        .map(Seeded::frameOf)
+                                        .orElse(null),
+                                false));
     }
 
     /** By pieces root or info-hash, if it has been taken up. */

@@ -138,6 +138,11 @@ final class Seeded {
                 .findFirst()
                 .or(() -> names.stream().findFirst())
                 .orElse(metainfo);
+        // A hybrid's dictionary is large, and goes only to a peer that asks for it.
+        return frameOf(named.infoHash().hash().equals(asked) ? named : named.plain());
+    }
+
+    static Frame.Metadata frameOf(Metainfo named) {
         return new Frame.Metadata(ByteBuffer.wrap(named.infoBytes()), ByteBuffer.wrap(named.pieceLayer()));
     }
 

@@ -7,7 +7,6 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,9 +31,7 @@ final class Session {
 
     private final FrameStream stream;
     private final PeerKey key;
-    private final Function<Hash256, @Nullable Seeded> known;
-    private final Function<Hash256, Future<@Nullable Seeded>> lookUp;
-    private final Supplier<Frame.FileList> files;
+    private final Catalog catalog;
     private final Map<Seeded, BitSet> news = new HashMap<>();
     private Future<Void> lastAnswer = Future.succeededFuture();
     /** The file that it follows as soon as the answer is on its way that tells what is here of it. */
@@ -44,17 +41,10 @@ final class Session {
     private boolean deaf;
     private boolean closed;
 
-    Session(
-            FrameStream stream,
-            PeerKey key,
-            Function<Hash256, @Nullable Seeded> known,
-            Function<Hash256, Future<@Nullable Seeded>> lookUp,
-            Supplier<Frame.FileList> files) {
+    Session(FrameStream stream, PeerKey key, Catalog catalog) {
         this.stream = stream;
         this.key = key;
-        this.known = known;
-        this.lookUp = lookUp;
-        this.files = files;
+        this.catalog = catalog;
     }
 
     PeerKey key() {
@@ -72,9 +62,9 @@ final class Session {
                 return;
             }
             switch (frame) {
-                case Frame.ListFiles _ -> answer(() -> Future.<Frame>succeededFuture(files.get()));
+                case Frame.ListFiles _ -> answer(() -> Future.<Frame>succeededFuture(catalog.fileList()));
                 case Frame.RequestMetadata(Hash256 hash) ->
-                    answer(() -> find(hash).<Frame>map(file -> file == null ? notHere(hash) : file.metadata(hash)));
+                    answer(() -> catalog.metadata(hash).<Frame>map(found -> found == null ? notHere(hash) : found));
                 case Frame.Follow(Hash256 root) -> answer(() -> find(root).<Frame>map(file -> follow(root, file)));
                 case Frame.RequestPiece request -> requested.accept(this, request);
                 case Frame.CancelRequest cancel -> withdrawn.accept(this, cancel);
@@ -130,8 +120,8 @@ final class Session {
     }
 
     private Future<@Nullable Seeded> find(Hash256 hash) {
-        Seeded file = known.apply(hash);
-        return file == null ? lookUp.apply(hash) : Future.succeededFuture(file);
+        Seeded file = catalog.known(hash);
+        return file == null ? catalog.lookUp(hash) : Future.succeededFuture(file);
     }
 
     private static Frame notHere(Hash256 hash) {

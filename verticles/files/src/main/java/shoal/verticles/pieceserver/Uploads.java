@@ -157,7 +157,7 @@ final class Uploads {
             return;
         }
         requester.streams++;
-        var session = new Session(stream, requester.key, catalog::known, catalog::lookUp, catalog::fileList);
+        var session = new Session(stream, requester.key, catalog);
         sessions.add(session);
         stream.onClose(() -> {
             long now = MachineDriver.nowNanos();

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -16,6 +17,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.BlockHasher;
@@ -137,6 +140,21 @@ public final class FileHasher {
         System.arraycopy(leaves, 0, layer, first * Hash256.SIZE_BYTES, whole * Hash256.SIZE_BYTES);
     }
 
+    /** The SHA-1 hash of each piece, which a v1 or hybrid torrent lists. */
+    public static byte[] sha1s(Path file, Pieces pieces) throws IOException {
+        var hashes = new ByteWriter(Hash160.SIZE_BYTES * pieces.count());
+        MessageDigest digest = Hash160.sha1Digest();
+        ByteBuffer buffer = ByteBuffer.allocate(pieces.sizeOf(0));
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
+            for (int piece = 0; piece < pieces.count(); piece++) {
+                FileWriter.readFully(channel, buffer.clear().limit(pieces.sizeOf(piece)), pieces.offsetOf(piece), file);
+                digest.update(buffer.flip());
+                hashes.putBytes(digest.digest());
+            }
+        }
+        return hashes.toBytes();
+    }
+
     /** @throws IOException in one line if that is no name for a file */
     static Metainfo named(String name, MerkleTree.Result tree) throws IOException {
         try {
@@ -169,7 +187,9 @@ public final class FileHasher {
     /** Which pieces of a file have the hashes of metainfo; pieces past its end have not. */
     Bitfield verify(Path file, Metainfo metainfo) throws IOException {
         Pieces pieces = metainfo.pieces();
-        int together = Math.max(1, SHARE_BYTES / pieces.pieceLength()); // their blocks are hashed side by side
+        int together = metainfo.isProvisional()
+                ? 1
+                : Math.max(1, SHARE_BYTES / pieces.pieceLength()); // their blocks are hashed side by side
         var right = new BitSet();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             long size = channel.size();
@@ -182,6 +202,11 @@ public final class FileHasher {
                 long offset = pieces.offsetOf(first);
                 buffer.clear().limit((int) (pieces.offsetOf(last) + pieces.sizeOf(last) - offset));
                 FileWriter.readFully(channel, buffer, offset, file);
+                Metainfo.Provisional provisional = metainfo.provisional();
+                if (provisional != null) {
+                    right.set(first, provisional.isPiece(first, buffer.flip()));
+                    continue;
+                }
                 var leaves = new byte[Hash256.SIZE_BYTES * Math.ceilDiv(buffer.limit(), Pieces.BLOCK_SIZE)];
                 hasher.hash(buffer.flip(), leaves, 0);
                 metainfo.arePieces(run, leaves, hasher).stream().forEach(i -> right.set(run[i]));
@@ -195,13 +220,19 @@ public final class FileHasher {
             throws IOException {
         buffer.clear().limit(metainfo.pieces().sizeOf(piece));
         FileWriter.readFully(channel, buffer, metainfo.pieces().offsetOf(piece), file);
-        byte[] leaves = new byte[Hash256.SIZE_BYTES * metainfo.pieces().blockCountOf(piece)];
-        hasher.hash(buffer.flip(), leaves, 0);
-        return metainfo.isPiece(piece, leaves);
+        return right(metainfo, new int[] {piece}, List.of(buffer.flip())).get(0);
     }
 
     /** Which pieces, by index in pieces, have the size and the hash that they must have. */
     BitSet right(Metainfo metainfo, int[] pieces, List<ByteBuffer> data) {
+        Metainfo.Provisional provisional = metainfo.provisional();
+        if (provisional != null) {
+            var right = new BitSet();
+            IntStream.range(0, pieces.length)
+                    .filter(i -> provisional.isPiece(pieces[i], data.get(i)))
+                    .forEach(right::set);
+            return right;
+        }
         var sized = new ArrayList<Integer>();
         var runs = new ArrayList<ByteBuffer>();
         int blocks = 0;

@@ -68,7 +68,7 @@ final class PartialFiles {
 
     private static @Nullable Metainfo readOrNull(Path meta) throws IOException {
         try {
-            Metainfo metainfo = Metainfo.parse(Files.readAllBytes(meta));
+            Metainfo metainfo = Metainfo.parseStored(Files.readAllBytes(meta));
             requireName(metainfo.name());
             return metainfo;
         } catch (MalformedException torn) {
@@ -77,7 +77,7 @@ final class PartialFiles {
     }
 
     void delete(Hash256 piecesRoot) throws IOException {
-        for (String kind : List.of("data", "map", "log", "meta")) { // meta last
+        for (String kind : List.of("data", "cut", "map", "log", "meta")) { // meta last
             Files.deleteIfExists(file(piecesRoot, kind));
         }
     }

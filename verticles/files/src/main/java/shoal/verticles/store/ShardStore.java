@@ -46,6 +46,7 @@ public final class ShardStore implements AutoCloseable {
     private final FileHasher hasher;
     private final StoreLock lock;
     private final StoreNotes notes;
+    private final KnownTorrents torrents;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
     private volatile long quotaBytes;
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
@@ -62,6 +63,7 @@ public final class ShardStore implements AutoCloseable {
         partials = new PartialFiles(root.resolve("partial"), hasher);
         known = new KnownFiles(root.resolve("known"), shards, () -> hasher);
         notes = new StoreNotes(root);
+        torrents = new KnownTorrents(this, root.resolve("torrents"));
     }
 
     /**
@@ -141,6 +143,10 @@ public final class ShardStore implements AutoCloseable {
     /** What computes its hashes. */
     public BlockHasher hasher() {
         return hasher.blocks();
+    }
+
+    public KnownTorrents torrents() {
+        return torrents;
     }
 
     /** The directory of the store. */
@@ -418,12 +424,22 @@ public final class ShardStore implements AutoCloseable {
     public synchronized StoredFile settle(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entry(piecesRoot);
         synchronized (entry) {
-            if (entry.map == null || entry.pieces().isFull()) {
+            if (entry.map == null || entry.view().isWhole()) {
                 return finish(piecesRoot, freePlace(entry), false);
             }
             entry.sync();
             return entry.view();
         }
+    }
+
+    /** A provisional file gives way to the whole one that was made of it, whose bytes lie on the store's disk. */
+    synchronized StoredFile replace(Hash256 standIn, Metainfo metainfo, Path bytes) throws IOException {
+        StoreEntry entry = entry(standIn);
+        Path place = freePlace(entry);
+        forgetAllAt(place);
+        FileWriter.moveOrCopy(bytes, place);
+        remove(standIn);
+        return registerWhole(metainfo.named(String.valueOf(place.getFileName())), place, Fingerprint.of(place));
     }
 
     /** Under its name, unless a file lies there that is pinned or in use. */
@@ -557,6 +573,7 @@ public final class ShardStore implements AutoCloseable {
         StoredFile view = entry.view();
         forget(entry);
         notes.forget(piecesRoot);
+        torrents.forget(piecesRoot);
         if (entry.map != null) {
             partials.delete(piecesRoot);
         } else if (isOurs(entry)) {

@@ -55,7 +55,7 @@ public final class StoreCatalog {
         }
 
         public boolean isWhole() {
-            return heldBytes == metainfo.length();
+            return heldBytes == metainfo.length() && !metainfo.isProvisional();
         }
     }
 
@@ -131,7 +131,7 @@ public final class StoreCatalog {
 
     private @Nullable Item partial(Path meta) {
         try {
-            Metainfo metainfo = Metainfo.parse(Files.readAllBytes(meta));
+            Metainfo metainfo = Metainfo.parseStored(Files.readAllBytes(meta));
             String name = metainfo.piecesRoot().toHex();
             Path data = meta.resolveSibling(name + ".data");
             if (!Files.exists(data)) {

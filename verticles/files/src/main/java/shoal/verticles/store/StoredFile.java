@@ -17,8 +17,9 @@ import shoal.codec.swarm.Bitfield;
  * @param verified pieces whose hash was right when they were written or read
  */
 public record StoredFile(Path path, Metainfo metainfo, Bitfield verified) {
+    /** A provisional file is never whole: it has to be confirmed first. */
     public boolean isWhole() {
-        return verified.isFull();
+        return verified.isFull() && !metainfo.isProvisional();
     }
 
     /** Whether these bytes are all in verified pieces. */

@@ -1,8 +1,12 @@
 package shoal.verticles.bus;
 
+import java.util.List;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -23,6 +27,24 @@ public final class Addresses {
 
     /** The piece fetcher publishes it. */
     public static final Topic<Local.FetchBegun> FETCH_BEGUN = new Topic<>("local.fetch-begun");
+
+    /** The piece fetcher publishes it; the torrent verticle listens. */
+    public static final Topic<Local.FetchOpened> FETCH_OPENED = new Topic<>("local.fetch-opened");
+
+    /** The piece fetcher publishes it after each {@link #FETCH_OPENED}. */
+    public static final Topic<Local.FetchClosed> FETCH_CLOSED = new Topic<>("local.fetch-closed");
+
+    /** The torrent verticle publishes it; the piece fetcher listens. */
+    public static final Topic<Local.FileDescribed> FILE_DESCRIBED = new Topic<>("local.file-described");
+
+    /** The torrent verticle answers with the model's files, begun in the store, the first part first. */
+    public static final Ask<Local.OpenTorrent, List<Metainfo>> OPEN_TORRENT = new Ask<>("local.open-torrent");
+
+    /** The torrent verticle answers with the hybrid torrent of the whole file with this pieces root or info-hash, and where it is seeded. */
+    public static final Ask<Hash256, TorrentLink> LINK_OF = new Ask<>("local.link-of");
+
+    /** The torrent verticle answers with whom it has asked for the file with this pieces root, and what came of it; empty for nobody. */
+    public static final Ask<Hash256, String> TORRENT_SOURCES = new Ask<>("local.torrent-sources");
 
     /** The piece fetcher listens. */
     public static final Topic<Local.FetchFirst> FETCH_FIRST = new Topic<>("local.fetch-first");

@@ -3,7 +3,9 @@ package shoal.verticles.bus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.IntFunction;
@@ -17,10 +19,13 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
+import shoal.verticles.peer.ForeignSources;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
 public sealed interface Local {
@@ -32,7 +37,23 @@ public sealed interface Local {
         PEERS,
         HTTP,
         /** They were here already. */
-        LOCAL
+        LOCAL,
+        /** A torrent client. */
+        TORRENT,
+        /** A peer by WebRTC, which is a tab as a rule. */
+        BROWSER;
+
+        /** By the names in JSON. Torrent clients and tabs appear only where they gave something. */
+        public static Map<String, Long> named(Map<Source, Long> bySource) {
+            var bytes = new LinkedHashMap<String, Long>();
+            for (Source source : values()) {
+                long count = bySource.getOrDefault(source, 0L);
+                if (count > 0 || source.compareTo(LOCAL) <= 0) {
+                    bytes.put(source.name().toLowerCase(Locale.ROOT), count);
+                }
+            }
+            return bytes;
+        }
     }
 
     /**
@@ -80,6 +101,9 @@ public sealed interface Local {
     sealed interface Part {
         record Whole() implements Part {}
 
+        /** No piece: the fetch ends when the file is begun in the store. */
+        record Metadata() implements Part {}
+
         /** What comes before the tensors of a model. */
         record Header() implements Part {}
 
@@ -116,6 +140,29 @@ public sealed interface Local {
      * @param wanted the hash that was asked for
      */
     record FetchBegun(Hash256 wanted, Hash256 piecesRoot) implements Local {}
+
+    /** A fetch is ready for pieces from torrent clients and tabs. @param file as the store has it */
+    record FetchOpened(Metainfo file, ForeignSources sources) implements Local {}
+
+    /** @param confirmed what a provisional file has become; else null */
+    record FetchClosed(
+            Hash256 piecesRoot,
+            ForeignSources sources,
+            @Nullable Metainfo confirmed) implements Local {}
+
+    /** A torrent has told what a hash stands for, so a fetch that waits for the metadata can go on. */
+    record FileDescribed(Hash256 hash, Metainfo file) implements Local {}
+
+    /**
+     * Find the model in a torrent, and be its peer from now on.
+     *
+     * @param folder where the user wants the files, which may lie there already; a projector and a safetensors checkpoint are taken too then. Null if the model stays in the store.
+     */
+    record OpenTorrent(TorrentLink link, @Nullable Path folder) implements Local {
+        public OpenTorrent(TorrentLink link) {
+            this(link, null);
+        }
+    }
 
     /** Somebody waits for these pieces: they are to be fetched before others, in their order. */
     record FetchFirst(Hash256 piecesRoot, int firstPiece, int pieceCount) implements Local {}

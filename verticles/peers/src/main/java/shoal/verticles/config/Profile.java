@@ -112,14 +112,11 @@ public record Profile(
             List<String> links) {
         /** @throws ProfileException for an entry that is no tracker's address */
         public List<URI> trackerAddresses() {
-            return trackers.stream()
-                    .map(
-                            text -> TorrentLink.tracker(text)
-                                    .orElseThrow(
-                                            () -> new ProfileException(
-                                                    "torrent.trackers (--tracker): '" + WebAddress.shown(text)
-                                                            + "' is no tracker. Write it like http://HOST/announce, udp://HOST:PORT or wss://HOST.")))
-                    .toList();
+            try {
+                return trackers.stream().map(TorrentLink::parseTracker).toList();
+            } catch (MalformedException invalid) {
+                throw new ProfileException("torrent.trackers (--tracker): " + invalid.getMessage());
+            }
         }
 
         /** @throws ProfileException for an entry that is no address */

@@ -1,0 +1,124 @@
+package shoal.verticles.piecefetcher;
+
+import io.vertx.core.Context;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedMap;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.swarm.Bitfield;
+import shoal.codec.swarm.PeerKey;
+import shoal.codec.wire.Frame;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.ForeignPeer;
+import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.peer.Lease;
+
+/** The torrent clients and tabs that answer requests for one fetch. The torrent verticle owns their connections. */
+final class ForeignPeers implements ForeignSources {
+    private static final int MAX_REMEMBERED = 4096;
+
+    private final Context context;
+    private final PieceTransfer transfer;
+    private final Sources sources;
+    private final Fetch.Settings settings;
+    private final Metainfo file;
+    private final Map<ForeignPeer, Source> joined = new HashMap<>();
+    /** A peer keeps its key when it comes back, so that its next ban is longer. */
+    private final SequencedMap<String, PeerKey> keys = new LinkedHashMap<>();
+
+    private boolean over;
+
+    ForeignPeers(Context context, PieceTransfer transfer, Sources sources, Fetch.Settings settings, Metainfo file) {
+        this.context = context;
+        this.transfer = transfer;
+        this.sources = sources;
+        this.settings = settings;
+        this.file = file;
+    }
+
+    @Override
+    public void joined(ForeignPeer peer, BitSet pieces) {
+        later(() -> {
+            PeerKey key = keys.computeIfAbsent(peer.identity(), _ -> sources.newKey());
+            if (keys.size() > MAX_REMEMBERED) {
+                keys.pollFirstEntry();
+            }
+            var source = new Source(peer, key);
+            joined.put(peer, source);
+            transfer.join(source, Bitfield.of(pieces, file.pieces().count()));
+        });
+    }
+
+    @Override
+    public void has(ForeignPeer peer, int piece) {
+        later(() -> {
+            Source source = joined.get(peer);
+            if (source != null) {
+                transfer.has(source, piece, 1);
+            }
+        });
+    }
+
+    @Override
+    public void arrived(ForeignPeer peer, long firstBlock, ByteBuffer data, Lease lease) {
+        context.runOnContext(_ -> {
+            try {
+                Source source = joined.get(peer);
+                if (source != null) {
+                    transfer.arrived(source, new Frame.PieceData(file.piecesRoot(), firstBlock, data), lease);
+                }
+            } finally {
+                lease.release();
+            }
+        });
+    }
+
+    @Override
+    public void left(ForeignPeer peer) {
+        later(() -> remove(peer));
+    }
+
+    @Override
+    public void webSeed(URI address, List<WebFile> files) {
+        later(() -> {
+            sources.add(WebServer.ofTorrent(settings.web(), address, files));
+            sources.connectDue(MachineDriver.nowNanos());
+        });
+    }
+
+    /** The download has banned it. On the fetch's context. */
+    void drop(Source source, String why) {
+        ForeignPeer peer = Objects.requireNonNull(source.foreign);
+        peer.drop(why, source.nextTryNanos);
+        remove(peer);
+    }
+
+    /** On the fetch's context. */
+    void end() {
+        over = true;
+        joined.values().forEach(Source::reset);
+        joined.clear();
+    }
+
+    private void remove(ForeignPeer peer) {
+        Source source = joined.remove(peer);
+        if (source != null) {
+            source.reset();
+            transfer.left(source, true);
+        }
+    }
+
+    private void later(Runnable action) {
+        context.runOnContext(_ -> {
+            if (!over) {
+                action.run();
+            }
+        });
+    }
+}
