@@ -59,6 +59,7 @@ class HouseTest {
             "verticles.guard",
             "verticles.fileserver",
             "verticles.push",
+            "verticles.torrent",
             "verticles.coordinator",
             "verticles.projector",
             "verticles.wake",
@@ -199,7 +200,12 @@ class HouseTest {
         }
         may("verticles.dht", "verticles.identity", "codec.dht");
         may("verticles.config", "codec.metainfo");
+        may("codec.bittorrent", "codec.base", "codec.metainfo", "codec.swarm");
         may("verticles.torrent.spi", "codec.base", "codec.metainfo");
+        may("verticles.torrent.tcp", "verticles.torrent.spi", "codec.base");
+        may("verticles.torrent", "verticles.torrent.spi", "verticles.torrent.tcp", "verticles.hub");
+        may("verticles.torrent", "codec.bittorrent", "codec.metainfo", "codec.swarm");
+        may("verticles.cli", "verticles.torrent");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may(
                 "verticles.tracker",
@@ -452,13 +458,23 @@ class HouseTest {
                                 .toList()),
                 new Rule("text does not depend on the default locale", HouseTest::defaultLocaleCalls),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
-                alone("Netty", under("io.netty").and(under("io.netty.buffer").negate()), "verticles.quic"),
-                alone("Netty's buffers", under("io.netty.buffer"), "verticles.quic", "verticles.peer"),
+                alone(
+                        "Netty",
+                        under("io.netty").and(under("io.netty.buffer").negate()),
+                        "verticles.quic",
+                        "verticles.torrent.tcp"),
+                alone(
+                        "Netty's buffers",
+                        under("io.netty.buffer"),
+                        "verticles.quic",
+                        "verticles.peer",
+                        "verticles.torrent.tcp"),
                 alone(
                         "Vert.x QUIC and its inner classes",
                         name -> name.startsWith("io.vertx.core.net.Quic")
                                 || name.matches("io\\.vertx\\..*\\.(impl|internal)\\..*"),
-                        "verticles.quic"),
+                        "verticles.quic",
+                        "verticles.torrent.tcp"),
                 alone("Hazelcast", under("com.hazelcast").or(under("io.vertx.spi.cluster")), "verticles.bus"),
                 alone("the Vector API", under("jdk.incubator.vector"), "bridge.kernel.vector", "bridge.hash"),
                 alone("Vert.x Web", under("io.vertx.ext.web"), "verticles.api"),

@@ -1,0 +1,85 @@
+package shoal.verticles.torrent;
+
+import java.net.InetAddress;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.PeerAddress;
+import shoal.codec.bittorrent.PexMessage;
+import shoal.verticles.peer.Reach;
+
+/** Tells one peer of the swarm's other peers, and learns its own (BEP 11). */
+final class PeerExchange {
+    private static final long INTERVAL_NANOS = 60_000_000_000L;
+    private static final int MAX_ADDRESSES = 50;
+
+    private final TorrentSwarm swarm;
+    private final PeerSession session;
+    private final Set<PeerAddress> told = new HashSet<>();
+    private long nextNanos = Long.MIN_VALUE;
+
+    PeerExchange(TorrentSwarm swarm, PeerSession session) {
+        this.swarm = swarm;
+        this.session = session;
+    }
+
+    /** Sends what has changed, once a minute at most. */
+    void tell(long nowNanos) {
+        int id = session.extensions().pexId();
+        if (id == 0 || !swarm.isPublic() || nowNanos < nextNanos) {
+            return;
+        }
+        Set<PeerAddress> now = swarm.connections.sessions().stream()
+                .filter(other -> other != session)
+                .map(PeerExchange::listeningAddress)
+                .filter(Objects::nonNull)
+                .filter(this::mayPass)
+                .collect(Collectors.toSet());
+        List<PeerAddress> added = now.stream()
+                .filter(address -> !told.contains(address))
+                .limit(MAX_ADDRESSES)
+                .toList();
+        List<PeerAddress> dropped = told.stream()
+                .filter(address -> !now.contains(address))
+                .limit(MAX_ADDRESSES)
+                .toList();
+        if (!added.isEmpty() || !dropped.isEmpty()) {
+            told.addAll(added);
+            dropped.forEach(told::remove);
+            nextNanos = nowNanos + INTERVAL_NANOS;
+            session.wire.send(new PexMessage(added, dropped).toMessage(id));
+        }
+    }
+
+    void heard(byte[] payload) {
+        if (swarm.isPublic()) {
+            swarm.connections.found(
+                    PexMessage.parse(payload).added().stream()
+                            .filter(this::mayPass)
+                            .limit(2 * MAX_ADDRESSES)
+                            .map(PeerAddress::toEndpoint)
+                            .toList(),
+                    false);
+        }
+    }
+
+    /** A peer on the internet neither learns addresses inside this home, nor has this process dial any. */
+    private boolean mayPass(PeerAddress address) {
+        Endpoint peer = session.wire.stream.remote();
+        return address.isUnicast()
+                && (!address.isLocal()
+                        || peer != null && (address.isLoopback() ? Reach.isLoopback(peer) : !Reach.isPublic(peer)));
+    }
+
+    private static @Nullable PeerAddress listeningAddress(PeerSession session) {
+        Endpoint remote = session.wire.stream.remote();
+        Endpoint listens = session.address;
+        return remote == null || listens == null
+                ? null
+                : PeerAddress.of(InetAddress.ofLiteral(remote.host()).getAddress(), listens.port());
+    }
+}

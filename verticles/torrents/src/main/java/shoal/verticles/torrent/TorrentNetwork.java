@@ -1,0 +1,146 @@
+package shoal.verticles.torrent;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.net.URI;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash160;
+import shoal.codec.metainfo.TorrentInfo;
+import shoal.codec.metainfo.TorrentLink;
+import shoal.verticles.config.Profile;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.spi.Announcement;
+import shoal.verticles.torrent.spi.ByteStream;
+import shoal.verticles.torrent.spi.Dialer;
+import shoal.verticles.torrent.spi.Discovery;
+import shoal.verticles.torrent.spi.Swarm;
+import shoal.verticles.torrent.tcp.TcpTransport;
+
+/** The transports of one process, its ways to find peers, and the budget of connections that its swarms share. */
+final class TorrentNetwork {
+    /** In Azureus style (BEP 20). */
+    private static final String CLIENT_PREFIX = "-SH0100-";
+
+    final Vertx vertx;
+    final Profile profile;
+    final Hash160 peerId = newPeerId();
+
+    private final List<URI> ownTrackers;
+    private final TcpTransport tcp;
+    /** Each is tried when those before it have failed. */
+    private final List<Dialer> dialers = new ArrayList<>();
+
+    private final List<Discovery> discoveries = new ArrayList<>();
+    private final Set<PeerWire> wires = new LinkedHashSet<>();
+    private int dialling;
+    private int port;
+
+    TorrentNetwork(Vertx vertx, Profile profile, List<URI> ownTrackers) {
+        this.vertx = vertx;
+        this.profile = profile;
+        this.ownTrackers = ownTrackers;
+        tcp = new TcpTransport(vertx);
+        dialers.add(tcp);
+    }
+
+    private static Hash160 newPeerId() {
+        var random = new byte[6];
+        new SecureRandom().nextBytes(random);
+        return Hash160.ofLatin1(CLIENT_PREFIX + HexFormat.of().formatHex(random));
+    }
+
+    /** A process that is neither public nor a tracker's seeder only dials the peers that a link names. */
+    boolean isOpen() {
+        return isPublic() || !ownTrackers.isEmpty();
+    }
+
+    boolean isPublic() {
+        return profile.torrent().isPublic();
+    }
+
+    Future<?> start(Consumer<ByteStream> incoming) {
+        if (!isOpen()) {
+            return Future.succeededFuture();
+        }
+        return tcp.listen(new Endpoint(profile.quic().host(), profile.torrent().port()), incoming)
+                .onSuccess(bound -> port = bound);
+    }
+
+    /** 0 if nothing listens. */
+    int port() {
+        return port;
+    }
+
+    /** The trackers that may learn of this torrent. A private one keeps to those that it names. */
+    List<URI> trackersFor(TorrentLink link) {
+        TorrentInfo info = link.info();
+        boolean isPrivate = info != null && info.isPrivate();
+        return Stream.of(
+                        isPrivate ? List.<URI>of() : ownTrackers,
+                        isPublic() ? link.trackers() : List.<URI>of(),
+                        isPublic() && !isPrivate ? profile.torrent().trackerAddresses() : List.<URI>of())
+                .flatMap(List::stream)
+                .distinct()
+                .toList();
+    }
+
+    List<Announcement> announce(Swarm swarm) {
+        return discoveries.stream()
+                .flatMap(discovery -> discovery.announce(swarm).stream())
+                .toList();
+    }
+
+    /** Fails with the first transport's reason. */
+    Future<ByteStream> dial(Endpoint peer) {
+        dialling++;
+        Future<ByteStream> attempt = dialers.getFirst().dial(peer);
+        for (Dialer next : dialers.subList(1, dialers.size())) {
+            attempt = attempt.recover(first -> next.dial(peer).recover(_ -> Future.failedFuture(first)));
+        }
+        return attempt.andThen(_ -> dialling--);
+    }
+
+    int room() {
+        return Math.max(0, profile.torrent().connections() - wires.size() - dialling);
+    }
+
+    /** Starts a wire on the stream, or closes it if no connection can be spared. */
+    @Nullable PeerWire open(ByteStream stream, @Nullable Endpoint dialled, PeerWire.Owner owner) {
+        long now = MachineDriver.nowNanos();
+        if (wires.size() >= profile.torrent().connections()) {
+            wires.stream()
+                    .filter(wire -> wire.isIdle(now))
+                    .findFirst()
+                    .ifPresent(idle -> idle.close("was idle, and another peer needs the connection"));
+        }
+        if (wires.size() >= profile.torrent().connections()) {
+            stream.close("all " + wires.size() + " connections of torrent.connections are in use");
+            return null;
+        }
+        var wire = new PeerWire(vertx.getOrCreateContext(), stream, dialled, owner);
+        wires.add(wire);
+        wire.closed().onSuccess(_ -> wires.remove(wire));
+        return wire;
+    }
+
+    void tick(long nowNanos) {
+        List.copyOf(wires).forEach(wire -> wire.tick(nowNanos));
+    }
+
+    Future<?> close() {
+        List.copyOf(wires).forEach(wire -> wire.close("this process stops"));
+        return Future.join(Stream.concat(
+                                Stream.of(tcp.close()), discoveries.stream().map(Discovery::close))
+                        .toList())
+                .otherwiseEmpty();
+    }
+}

@@ -1,0 +1,134 @@
+package shoal.verticles.torrent;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SequencedMap;
+import java.util.concurrent.atomic.AtomicLong;
+import shoal.codec.base.MalformedException;
+import shoal.codec.bittorrent.PeerEncoder;
+import shoal.codec.bittorrent.PeerMessage;
+import shoal.codec.bittorrent.PeerMessage.Block;
+import shoal.codec.metainfo.TorrentInfo;
+import shoal.verticles.peer.Lease;
+
+/** One peer's requests. They are read from the store in batches, each when its turn has come under the upload limits. */
+final class WireUploads {
+    static final int MAX_QUEUED = 2000;
+
+    /** One batch is read while the other is sent. */
+    private static final int BATCHES_AT_ONCE = 2;
+
+    private static final AtomicLong NEXT_TAKER = new AtomicLong();
+
+    private final TorrentSwarm swarm;
+    private final PeerWire wire;
+    private final boolean rejects;
+    private final String taker = "torrent peer " + NEXT_TAKER.incrementAndGet();
+    private final SequencedMap<Block, TorrentSwarm.Binding> queue = new LinkedHashMap<>();
+    private int batches;
+    private long sentBytes;
+
+    /** @param rejects whether the peer speaks the fast extension, by which every request gets an answer */
+    WireUploads(TorrentSwarm swarm, PeerWire wire, boolean rejects) {
+        this.swarm = swarm;
+        this.wire = wire;
+        this.rejects = rejects;
+    }
+
+    /** @throws MalformedException if the block is not in the torrent */
+    void requested(Block block, boolean isChoked) {
+        TorrentInfo info = swarm.link().info();
+        if (info != null && !block.liesIn(info.pieces())) {
+            throw new MalformedException("it asks for " + block.size() + " bytes at " + block.offset() + " of piece "
+                    + block.piece() + ", which the torrent does not have");
+        }
+        TorrentSwarm.Binding holder = swarm.holderOf(block.piece());
+        if (isChoked || holder == null || queue.size() >= MAX_QUEUED) {
+            reject(block);
+        } else {
+            queue.put(block, holder);
+        }
+    }
+
+    void cancelled(Block block) {
+        if (queue.remove(block) != null) {
+            reject(block);
+        }
+    }
+
+    private void reject(Block block) {
+        if (rejects) {
+            wire.send(new PeerMessage.Reject(block));
+        }
+    }
+
+    void pump() {
+        while (batches < BATCHES_AT_ONCE && !queue.isEmpty() && !wire.isClosed()) {
+            TorrentSwarm.Binding holder = queue.firstEntry().getValue();
+            var blocks = new ArrayList<Block>();
+            int bytes = 0;
+            while (!queue.isEmpty() && queue.firstEntry().getValue() == holder && bytes < swarm.files.batchBytes()) {
+                blocks.add(queue.pollFirstEntry().getKey());
+                bytes += blocks.getLast().size();
+            }
+            send(holder, blocks, bytes);
+        }
+    }
+
+    private void send(TorrentSwarm.Binding holder, List<Block> blocks, int bytes) {
+        batches++;
+        swarm.files
+                .upload(taker, bytes, () -> read(holder, blocks, bytes), wire::write)
+                .onComplete(result -> {
+                    batches--;
+                    if (result.failed()) {
+                        wire.close("could not be served: " + result.cause().getMessage());
+                        return;
+                    }
+                    sentBytes += bytes;
+                    swarm.countUploaded(bytes);
+                    wire.used();
+                    pump();
+                });
+    }
+
+    /** The blocks as messages. Neighbouring ones are read at once. On a worker. */
+    private static Lease read(TorrentSwarm.Binding holder, List<Block> blocks, int bytes) throws IOException {
+        Lease messages = Lease.of(bytes + blocks.size() * PeerEncoder.PIECE_HEAD_BYTES);
+        Lease run = Lease.of(bytes);
+        try {
+            ByteBuffer out = messages.bytes();
+            for (int first = 0; first < blocks.size(); ) {
+                long offset = holder.span().storedOffset(blocks.get(first));
+                int end = first;
+                int size = 0;
+                while (end < blocks.size() && holder.span().storedOffset(blocks.get(end)) == offset + size) {
+                    size += blocks.get(end++).size();
+                }
+                ByteBuffer data = run.bytes().slice(0, size);
+                holder.held().read(offset, data);
+                for (int at = 0; first < end; first++) {
+                    PeerEncoder.putPieceHead(blocks.get(first), out);
+                    out.put(data.slice(at, blocks.get(first).size()));
+                    at += blocks.get(first).size();
+                }
+            }
+            return messages.retain();
+        } finally {
+            run.release();
+            messages.release();
+        }
+    }
+
+    void end() {
+        queue.clear();
+        swarm.files.left(taker);
+    }
+
+    long sentBytes() {
+        return sentBytes;
+    }
+}
