@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.BaseLibrary;
@@ -39,11 +38,12 @@ public final class Relaunch {
             "com.sun.crypto.provider.CounterMode::crypt",
             "com.sun.crypto.provider.GaloisCounterMode::implGCMCrypt",
             "com.sun.crypto.provider.AESCrypt::encryptBlock",
+            "sun.security.provider.SHA::implCompress",
             "sun.security.provider.SHA2::implCompress",
             "sun.security.provider.DigestBase::implCompressMultiBlock");
 
     /**
-     * Follows {@link #MOVER_FLAGS} where a command names a web server: without C2, TLS runs at 25 MB/s. The high thresholds keep C2
+     * Follows {@link #MOVER_FLAGS} where a command needs TLS or SHA-1: without C2, TLS runs at 25 MB/s. The high thresholds keep C2
      * away from the rest, where it costs more than it gains. The profiles in the notes were taken without C2, and would hold each
      * method at C1.
      */
@@ -152,10 +152,10 @@ public final class Relaunch {
         return List.copyOf(flags);
     }
 
-    /** Plain HTTP counts too, because it often redirects to HTTPS, and so do possible web seeds. {@code ./shoal} makes the same test. */
-    private static boolean namesWebServer(String[] args) {
-        String line = String.join(" ", args);
-        return line.contains("://") || line.toLowerCase(Locale.ROOT).contains("ws=") || line.contains(".torrent");
+    /** Plain HTTP counts too, because it often redirects to HTTPS, and so do web seeds and v1 torrents. {@code ./shoal} makes the same test. */
+    private static boolean needsIntrinsics(String[] args) {
+        return String.join(" ", args)
+                .matches("(?s)(seed|torrent|tracker) .*|.*(://|[wW][sS]=|\\.torrent|--public|--peer ).*|.*(?i:btih).*");
     }
 
     /** What this command is to be started with. */
@@ -167,7 +167,7 @@ public final class Relaunch {
             return roleFlags(jar);
         }
         var flags = new ArrayList<>(moverFlags(jar));
-        if (namesWebServer(args)) {
+        if (needsIntrinsics(args)) {
             flags.addAll(WEB_FLAGS);
         }
         return flags;

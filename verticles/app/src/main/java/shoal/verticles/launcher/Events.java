@@ -3,7 +3,6 @@ package shoal.verticles.launcher;
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -40,7 +39,7 @@ final class Events {
                                 "size",
                                 progress.size(),
                                 "bytes",
-                                bytes(progress.bytesBySource()))));
+                                Local.Source.named(progress.bytesBySource()))));
         bus.listen(
                 Addresses.SWARM_READY,
                 ready -> emit(
@@ -87,14 +86,6 @@ final class Events {
                         "layers",
                         List.of(stage.layers().first(), stage.layers().last())))
                 .toList();
-    }
-
-    static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
-        var bytes = new LinkedHashMap<String, Long>();
-        for (Local.Source source : Local.Source.values()) {
-            bytes.put(source.name().toLowerCase(Locale.ROOT), bySource.getOrDefault(source, 0L));
-        }
-        return bytes;
     }
 
     void emit(String event, Map<String, ?> fields) {

@@ -35,6 +35,7 @@ import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
+import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.wake.WakeVerticle;
 
 /**
@@ -82,6 +83,9 @@ record RoleVerticles(
         }
         if (role != Role.RENDEZVOUS) {
             all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
+        }
+        if (profile.torrent().isPublic()) {
+            all.add(new TorrentVerticle(files, bus, profile, List.of()));
         }
         if (stages != null) {
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));

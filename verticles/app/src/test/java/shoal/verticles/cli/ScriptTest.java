@@ -125,15 +125,19 @@ final class ScriptTest {
     }
 
     @Test
-    void addsTheFlagsForTlsOnlyForAUrl() throws Exception {
+    void addsTheFlagsForTlsAndSha1OnlyWhereTheyAreNeeded() throws Exception {
         program("bin/java", "for word; do case $word in *.args) echo \"${word##*/}\" ;; esac; done");
         for (String name : List.of("shoal.args", "shoal-web.args")) {
             Files.setLastModifiedTime(
                     Files.writeString(directory.resolve(name), "# fetch\n"), Files.getLastModifiedTime(jar));
         }
         assertEquals("shoal.args\n", run("C.UTF-8", "fetch model.gguf", 0));
-        for (String source :
-                List.of("https://localhost/model.gguf", "magnet:?ws=https%3A%2F%2Flocalhost", "model.torrent")) {
+        for (String source : List.of(
+                "https://localhost/model.gguf",
+                "magnet:?ws=https%3A%2F%2Flocalhost",
+                "model.torrent",
+                "magnet:?xt=urn:btih:0",
+                "0 --public")) {
             assertEquals("shoal.args\nshoal-web.args\n", run("C.UTF-8", "fetch " + source, 0));
         }
     }

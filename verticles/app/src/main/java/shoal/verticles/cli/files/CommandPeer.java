@@ -135,6 +135,11 @@ public final class CommandPeer implements AutoCloseable {
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
         Profile profile =
                 settings.storeDirectory(storeDirectory.toAbsolutePath()).read();
+        if (profile.torrent().isPublic()
+                || profile.tracker().enabled()) { // Torrent clients are taken at the profile's address.
+            profile = settings.option("--listen-addr", "quic.host", bind == null ? "0.0.0.0" : bind.host())
+                    .read();
+        }
         var options = new VertxOptions().setPreferNativeTransport(true).setWorkerPoolSize(WORKERS);
         Vertx vertx = LibraryLoading.toItsEnd(() -> Vertx.vertx(options));
         ShardStore store;

@@ -18,10 +18,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
@@ -34,12 +36,14 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.metainfo.Torrent;
+import shoal.codec.metainfo.TorrentInfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
@@ -50,6 +54,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.web.Tokens;
 import shoal.verticles.web.WebClient;
 import tools.jackson.databind.json.JsonMapper;
@@ -64,6 +69,7 @@ public final class FetchCommand implements Callable<Integer> {
     /** As many as torrent.webSeeds takes. */
     static final int MAX_WEB_SEEDS = 32;
 
+    private static final String BY_SHA1 = " by SHA-1 alone";
     private static final int STALL_SECONDS = 120;
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** So long nothing need be said of who has not answered yet. */
@@ -90,6 +96,23 @@ public final class FetchCommand implements Callable<Integer> {
             arity = "1..*",
             converter = PeerAddress.class)
     private List<Endpoint> from = List.of();
+
+    @Option(
+            names = "--peer",
+            paramLabel = "HOST:PORT",
+            converter = PeerAddress.class,
+            description = "A torrent client to ask by TCP; may be given several times.")
+    private List<Endpoint> clients = List.of();
+
+    @Mixin
+    private PublicOptions swarm = new PublicOptions();
+
+    @Option(
+            names = "--root",
+            paramLabel = "HASH",
+            description =
+                    "The pieces root that the torrent's file must have. It confirms a v1 torrent, which has only SHA-1 hashes.")
+    private @Nullable String root;
 
     @Option(names = "--out", paramLabel = "DIR", defaultValue = ".", description = "Where the file is to lie.")
     @SuppressWarnings("NullAway.Init")
@@ -192,98 +215,172 @@ public final class FetchCommand implements Callable<Integer> {
             return fetchAddress(WebAddress.parse(what), progress);
         }
         Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(LayerRange.parse(layers));
-        MagnetLink link = MagnetLink.isMeant(what) ? MagnetLink.parse(what) : null;
-        Path torrentFile = torrent == null && link == null ? namedTorrent() : torrent;
-        Metainfo described = torrentFile == null ? null : VerifyFileCommand.readTorrent(torrentFile);
+        TorrentLink link = link();
         var origins = new LinkedHashSet<>(from);
+        var servers = new LinkedHashSet<>(webSeeds);
         if (link != null) {
             origins.addAll(link.peers());
+            link.webSeeds().stream()
+                    .filter(_ -> servers.size() < TorrentLink.MAX_WEB_SEEDS)
+                    .forEach(servers::add);
+            link = link.with(List.of(), clients, webSeeds);
         }
-        List<String> servers = allWebSeeds(torrentFile);
-        if (origins.isEmpty() && servers.isEmpty() && lookIn.isEmpty()) {
-            throw new MalformedException("nobody is named to ask. Pass --from HOST:PORT."
-                    + (link == null
-                            ? ""
-                            : " The link has no valid x.pe= or ws=; outside quotes a shell cuts it at the first &."));
+        ProfileReader settings = settings(servers.stream().map(URI::toString).toList());
+        if (origins.isEmpty()
+                && servers.isEmpty()
+                && lookIn.isEmpty()
+                && (link == null || clients.isEmpty() && !swarm.isPublic())) {
+            throw new MalformedException(nobodyNamed(link));
         }
         WebClient web = webClient(webSeeds);
         Files.createDirectories(out);
-        try (CommandPeer peer =
-                CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings(servers))) {
-            Target target =
-                    described != null ? target(described, link) : link != null ? target(link) : target(peer, origins);
+        try (CommandPeer peer = CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
+            Target target = link != null ? target(link) : target(peer, origins);
             // Perhaps the file is there already, and nobody need be asked.
-            if (described != null) {
-                peer.store.begin(described, 0);
-                peer.store.adoptIfThere(out.resolve(described.name()), described.piecesRoot());
-            } else if (target.name != null && link != null) {
-                peer.store.adoptIfSame(out.resolve(target.name), link.infoHash());
-            } else if (target.name != null) {
+            if (target != null && target.name != null && link != null) {
+                peer.store.adoptIfSame(out.resolve(target.name), new InfoHash(target.hash));
+            } else if (target != null && target.name != null) {
                 peer.store.adoptIfThere(out.resolve(target.name), target.hash);
             }
             peer.bus.listen(
                     Addresses.FETCH_PROGRESS,
-                    now -> progress.tell(now.name(), now.verifiedBytes(), now.size(), bytes(now.bytesBySource())));
+                    now -> progress.tell(
+                            ErrorLine.printable(now.name()),
+                            now.verifiedBytes(),
+                            now.size(),
+                            Local.Source.named(now.bytesBySource())));
             ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
+            ConsoleLog.onlyWarnings(TorrentVerticle.class.getPackageName());
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
-            String serving = Blocking.await(peer.deploy(server)); // what is here is given to others who fetch it too
+            var serving = new ArrayList<>(
+                    List.of(Blocking.await(peer.deploy(server)))); // what is here is given to others who fetch it too
             Blocking.await(peer.deploy(new PieceFetcherVerticle(
                     peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
-            Local.FetchFile wish = target.name == null
-                    ? Local.FetchFile.unnamed(target.hash, part, out)
-                    : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
             if (lookIn.isEmpty()) { // else it may be busy with what is here
                 String idle = "Nobody has given anything of it yet. It is tried for " + stallSeconds
                         + " s in all; Ctrl-C ends it.";
                 peer.vertx.setTimer(QUIET_MILLIS, _ -> progress.tellIfIdle(idle));
             }
-            Local.FileFetched fetched;
+            var fetched = new ArrayList<Fetched>();
             try {
-                fetched = Blocking.await(peer.bus.ask(Addresses.FETCH, wish));
+                if (link == null) {
+                    fetched.add(fetch(peer, Objects.requireNonNull(target), part));
+                } else {
+                    if (swarm.isPublic()) {
+                        progress.remark(Links.WHAT_OTHERS_SEE);
+                    }
+                    serving.addFirst(
+                            Blocking.await(peer.deploy(TorrentVerticle.forLinks(peer.store, peer.bus, peer.profile))));
+                    for (Metainfo file : open(peer, link)) {
+                        fetched.add(fetch(peer, file, part));
+                    }
+                }
             } finally {
                 progress.endLine();
             }
             double seconds = progress.seconds();
             handOn(peer.vertx, server, seconds, progress);
-            StoredFile stored = peer.store.find(fetched.piecesRoot()).orElseThrow();
-            boolean whole = stored.isWhole();
-            Blocking.await(peer.undeploy(serving)); // it would look for pieces where the file no longer is
-            String known = target.name == null || link != null
-                    ? peer.store
-                            .find(new InfoHash(target.hash), wish.name())
-                            .orElse(stored)
-                            .metainfo()
-                            .name()
-                    : target.name;
-            Path path = whole ? place(peer, stored, known) : fetched.path();
-            String note = whole ? "" : ", layers " + layers + " of the model, in a sparse file";
-            tellEnd(bytes(fetched.bytesBySource()), path, fetched.size(), seconds, note);
+            serving.forEach(
+                    id -> Blocking.await(peer.undeploy(id))); // They would look for pieces where the file no longer is.
+            for (Fetched each : fetched) {
+                StoredFile stored = peer.store.find(each.result.piecesRoot()).orElseThrow();
+                Path path = stored.isWhole() ? place(peer, stored, each.name) : each.result.path();
+                String note = !stored.isWhole()
+                        ? ", layers " + layers + " of the model, in a sparse file"
+                        : each.bySha1 ? BY_SHA1 : "";
+                tellEnd(Local.Source.named(each.result.bytesBySource()), path, each.result.size(), seconds, note);
+            }
             return CommandLine.ExitCode.OK;
         }
     }
 
-    /** The .torrent file that the argument names. Peers may list a file of that name too, which is meant if there is none here. */
-    private @Nullable Path namedTorrent() {
-        if (!what.toLowerCase(Locale.ROOT).endsWith(".torrent")) {
-            return null;
-        }
-        Path file = Home.path(what);
-        return from.isEmpty() || Files.exists(file) ? file : null;
+    /** @param bySha1 whether no v2 hash has confirmed it */
+    private record Fetched(Local.FileFetched result, String name, boolean bySha1) {}
+
+    private Fetched fetch(CommandPeer peer, Target target, Local.Part part) {
+        Local.FetchFile wish = target.name == null
+                ? Local.FetchFile.unnamed(target.hash, part, out)
+                : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
+        Local.FileFetched result = Blocking.await(peer.bus.ask(Addresses.FETCH, wish));
+        String name = target.name != null
+                ? target.name
+                : peer.store
+                        .find(new InfoHash(target.hash), wish.name())
+                        .or(() -> peer.store.find(result.piecesRoot()))
+                        .orElseThrow()
+                        .metainfo()
+                        .name();
+        return new Fetched(result, name, false);
     }
 
-    /** Those of the options, then as many of the link's and the torrent's as there is room for. */
-    private List<String> allWebSeeds(@Nullable Path torrentFile) throws IOException {
-        var all = new LinkedHashSet<>(webSeeds);
-        if (MagnetLink.isMeant(what)) {
-            all.addAll(MagnetLink.webSeeds(what));
+    private Fetched fetch(CommandPeer peer, Metainfo file, Local.Part part) {
+        Metainfo.Provisional provisional = file.provisional();
+        Fetched fetched = fetch(peer, new Target(file.piecesRoot(), file.name()), part);
+        return new Fetched(fetched.result, file.name(), provisional != null && provisional.expected() == null);
+    }
+
+    private List<Metainfo> open(CommandPeer peer, TorrentLink link) {
+        List<Metainfo> files = Blocking.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
+        if (layers != null && (files.size() > 1 || files.getFirst().isProvisional())) {
+            throw new MalformedException("--layers needs one file with a v2 tree, and " + link
+                    + (files.size() > 1 ? " has " + files.size() + " files" : " has only SHA-1 hashes")
+                    + ". Fetch all of it.");
         }
-        if (torrentFile != null) {
-            all.addAll(Torrent.webSeeds(Files.readAllBytes(torrentFile)));
+        return files;
+    }
+
+    private String nobodyNamed(@Nullable TorrentLink link) {
+        String named = "nobody is named to ask. Pass --from HOST:PORT.";
+        if (link == null) {
+            return named;
         }
-        return all.stream()
-                .limit(Math.max(MAX_WEB_SEEDS, webSeeds.size()))
-                .map(URI::toString)
-                .toList();
+        boolean mayBeCut = link.info() == null && link.trackers().isEmpty();
+        return named
+                + (mayBeCut
+                        ? " The link has no valid x.pe= or ws=; outside quotes a shell cuts it at the first &."
+                        : "")
+                + " " + Links.publicRemedy(link);
+    }
+
+    /** The torrent that the arguments name; null for a name or a hash that only Shoal's peers are asked for. */
+    private @Nullable TorrentLink link() throws IOException {
+        String hash = LinkText.clean(what).toLowerCase(Locale.ROOT);
+        TorrentLink link = null;
+        if (torrent != null) {
+            link = withTorrent(Links.read(torrent), hash);
+        } else if (MagnetLink.isMeant(what)
+                || Links.isMeant(what) && (from.isEmpty() || Files.exists(Home.path(what)))) {
+            link = Links.read(what); // Peers may list a .torrent file too, which is meant if there is none here.
+        } else if ((swarm.isPublic() || !clients.isEmpty()) && hash.matches("[0-9a-f]{40}|[0-9a-f]{64}")) {
+            link = TorrentLink.parseMagnet("magnet:?xt=urn:" + (hash.length() == 40 ? "btih:" : "btmh:1220") + hash);
+        }
+        if (link == null && (root != null || !clients.isEmpty())) {
+            throw new MalformedException(
+                    (root != null ? "--root" : "--peer") + " goes with a magnet link or a .torrent file.");
+        }
+        return link == null || root == null ? link : link.withShoalHash(Hash256.parse(LinkText.clean(root)));
+    }
+
+    /** The torrent of --torrent, with the sources of a link that stands beside it. */
+    private TorrentLink withTorrent(TorrentLink described, String hash) {
+        TorrentLink magnet = MagnetLink.isMeant(what) ? TorrentLink.parseMagnet(what) : null;
+        String asked = magnet != null ? magnet.hashText() : hash;
+        TorrentInfo info = Objects.requireNonNull(described.info());
+        boolean isSame = what.equals(info.name())
+                || Stream.of(described.v1Hash(), described.v2Hash(), described.shoalHash())
+                        .anyMatch(own -> String.valueOf(own).equals(asked))
+                || info.files().stream()
+                        .anyMatch(file -> what.equals(file.name())
+                                || asked.matches("[0-9a-f]{64}") && file.isKnownAs(Hash256.parse(asked)));
+        if (!isSame) {
+            throw new MalformedException(
+                    torrent + " is that of " + info + ", not of " + (magnet == null ? what : asked) + ".");
+        }
+        return magnet == null
+                ? described
+                : described
+                        .with(magnet.trackers(), magnet.peers(), magnet.webSeeds())
+                        .withChoice(magnet.choice());
     }
 
     /** @param typed the addresses that get the token; those inside a link or a torrent were chosen by somebody else */
@@ -325,6 +422,7 @@ public final class FetchCommand implements Callable<Integer> {
         if (!servers.isEmpty()) {
             settings.option("--web-seed", "torrent.webSeeds", servers);
         }
+        swarm.applyTo(settings);
         return settings;
     }
 
@@ -338,17 +436,10 @@ public final class FetchCommand implements Callable<Integer> {
         }
     }
 
-    private Target target(Metainfo described, @Nullable MagnetLink link) {
-        String hash =
-                link != null ? link.infoHash().toHex() : LinkText.clean(what).toLowerCase(Locale.ROOT);
-        if (torrent != null
-                && !what.equals(described.name())
-                && !hash.equals(described.infoHash().toHex())
-                && !hash.equals(described.piecesRoot().toHex())) {
-            throw new MalformedException(
-                    torrent + " is that of " + described + ", not of " + (link == null ? what : hash) + ".");
-        }
-        return new Target(described.infoHash().hash(), described.name());
+    /** The same for any link; null for one that Shoal's peers cannot know. */
+    private static @Nullable Target target(TorrentLink link) {
+        Hash256 hash = link.hashForShoal();
+        return hash == null ? null : target(new MagnetLink(new InfoHash(hash), link.name(), List.of()));
     }
 
     private Integer fetchAddress(URI address, TransferProgress progress) throws IOException {
@@ -365,7 +456,7 @@ public final class FetchCommand implements Callable<Integer> {
         } finally {
             progress.endLine();
         }
-        var bytes = bytes(Map.of(Local.Source.HTTP, done.http(), Local.Source.LOCAL, done.local()));
+        var bytes = Local.Source.named(Map.of(Local.Source.HTTP, done.http(), Local.Source.LOCAL, done.local()));
         tellEnd(
                 bytes,
                 done.path(),
@@ -393,6 +484,9 @@ public final class FetchCommand implements Callable<Integer> {
             done.put("bytes", bytes);
             done.put("seconds", Math.round(seconds * 1000) / 1000.0);
             done.put("path", path.toString());
+            if (note.equals(BY_SHA1)) {
+                done.put("verified_by", "sha1");
+            }
             System.out.println(JsonMapper.shared().writeValueAsString(done));
         } else {
             System.out.printf(
@@ -407,8 +501,8 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     /** Any free port, so that others who fetch the file can ask for pieces; on loopback if all who are asked are there. */
-    private static Endpoint listenAt(Set<Endpoint> origins) {
-        boolean near = origins.stream().allMatch(origin -> LOOPBACK.contains(origin.host()));
+    private Endpoint listenAt(Set<Endpoint> origins) {
+        boolean near = !swarm.isPublic() && origins.stream().allMatch(origin -> LOOPBACK.contains(origin.host()));
         return new Endpoint(near ? "127.0.0.1" : "0.0.0.0", 0);
     }
 
@@ -484,10 +578,6 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
-        var bytes = new LinkedHashMap<String, Long>();
-        for (Local.Source source : Local.Source.values()) {
-            bytes.put(source.name().toLowerCase(Locale.ROOT), bySource.getOrDefault(source, 0L));
-        }
-        return bytes;
+        return Local.Source.named(bySource);
     }
 }

@@ -9,14 +9,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.InfoHash;
-import shoal.codec.metainfo.MagnetLink;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
@@ -26,6 +27,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.torrent.TorrentVerticle;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Hands out files where they lie, until it is stopped. */
@@ -44,10 +46,17 @@ public final class SeedCommand implements Callable<Integer> {
     @Option(
             names = "--listen-addr",
             paramLabel = "ADDRESS",
-            defaultValue = "127.0.0.1",
-            description = "Address to listen on, 0.0.0.0 for all; default ${DEFAULT-VALUE}.")
-    @SuppressWarnings("NullAway.Init")
-    private String host;
+            description = "Address to listen on, 0.0.0.0 for all; default 127.0.0.1, or all with --public.")
+    private @Nullable String listenAddress;
+
+    @Mixin
+    private PublicOptions swarm = new PublicOptions();
+
+    @Mixin
+    private VersionOptions version = new VersionOptions();
+
+    @Option(names = "--out", paramLabel = "DIR", description = "Write each file's .torrent into this folder.")
+    private @Nullable Path out;
 
     @Option(
             names = "--http-port",
@@ -90,6 +99,7 @@ public final class SeedCommand implements Callable<Integer> {
             }
         }
         Path store = directory == null ? CommandPeer.passingDirectory("shoal-seed-") : directory;
+        String host = listenAddress != null ? listenAddress : swarm.isPublic() ? "0.0.0.0" : "127.0.0.1";
         var bind = new Endpoint(host, port);
         var settings = new ProfileReader();
         if (rate != 0) {
@@ -98,6 +108,8 @@ public final class SeedCommand implements Callable<Integer> {
         if (peerRate != 0) {
             settings.option("--peer-rate", "upload.bytesPerSecondPerPeer", peerRate);
         }
+        swarm.applyTo(settings);
+        version.isV2();
         CommandPeer peer = CommandPeer.open(store, bind, secretFile, settings);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.endpoint.close())));
         var seeded = new ArrayList<StoredFile>();
@@ -112,6 +124,24 @@ public final class SeedCommand implements Callable<Integer> {
         ConsoleLog.onlyWarnings(FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
         Blocking.await(peer.deploy(server));
+        TorrentVerticle torrents = peer.profile.torrent().isPublic()
+                ? new TorrentVerticle(peer.store, peer.bus, peer.profile, List.of())
+                : null;
+        var links = new SeededLinks(peer, version, out);
+        for (StoredFile file : seeded) {
+            links.hash(file); // The verticle finds the hashes ready, and does not read the file once more.
+        }
+        if (torrents != null) {
+            String deployed = Blocking.await(peer.deploy(torrents));
+            Runtime.getRuntime()
+                    .addShutdownHook(new Thread(
+                            () -> Blocking.await(peer.undeploy(deployed)))); // It takes leave of the trackers.
+            for (StoredFile file : seeded) {
+                Blocking.await(peer.bus.ask(
+                        Addresses.LINK_OF, file.metainfo().infoHash().hash()));
+            }
+            links.alsoAt(torrents.port());
+        }
         Endpoint bound = peer.endpoint.bound();
         Integer web = null;
         if (httpPort != null) {
@@ -120,20 +150,24 @@ public final class SeedCommand implements Callable<Integer> {
             web = webServer.port();
         }
         if (json) {
-            System.out.println(JsonMapper.shared().writeValueAsString(described(bound, web, seeded)));
+            System.out.println(JsonMapper.shared().writeValueAsString(described(bound, web, torrents, seeded, links)));
         } else {
             System.out.println("listening on " + bound);
             if (web != null) {
                 System.out.println("and on http://" + host + ":" + web + "/files/");
             }
+            if (torrents != null) {
+                System.out.println("and for torrent clients on " + new Endpoint(host, torrents.port()));
+            }
             for (StoredFile file : seeded) {
-                tellLink(file.metainfo().infoHash(), file.metainfo().name(), bound);
+                System.out.println(
+                        file.metainfo().name() + "  " + links.of(file).toMagnet());
             }
         }
         System.out.flush();
-        tellChanges(peer, bound);
+        tellChanges(peer, links);
         if (json) {
-            var uploads = new Uploaded(server);
+            var uploads = new Uploaded(() -> server.sentBytes() + (torrents == null ? 0 : torrents.sentBytes()));
             peer.vertx.setPeriodic(1_000, _ -> uploads.tell());
             Runtime.getRuntime().addShutdownHook(new Thread(uploads::tell));
         }
@@ -143,15 +177,15 @@ public final class SeedCommand implements Callable<Integer> {
 
     /** One line of JSON a second, as long as there is news. */
     private static final class Uploaded {
-        private final PieceServerVerticle server;
+        private final LongSupplier sentBytes;
         private long told;
 
-        Uploaded(PieceServerVerticle server) {
-            this.server = server;
+        Uploaded(LongSupplier sentBytes) {
+            this.sentBytes = sentBytes;
         }
 
         synchronized void tell() {
-            long now = server.sentBytes();
+            long now = sentBytes.getAsLong();
             if (now != told) {
                 told = now;
                 System.out.println(JsonMapper.shared().writeValueAsString(Map.of("uploaded", now)));
@@ -159,18 +193,20 @@ public final class SeedCommand implements Callable<Integer> {
         }
     }
 
-    private static void tellLink(InfoHash infoHash, String name, Endpoint bound) {
-        System.out.println(name + "  " + new MagnetLink(infoHash, name, List.of(bound)));
-    }
-
     /** A file that is changed is handed out under its new hash, one that is deleted no longer: each time a line. */
-    private void tellChanges(CommandPeer peer, Endpoint bound) {
+    private void tellChanges(CommandPeer peer, SeededLinks links) {
         peer.bus.listen(Addresses.FILE_SEEDED, file -> {
             if (json) {
                 tellChange("seeding", file);
-            } else {
-                tellLink(new InfoHash(file.infoHash()), file.name(), bound);
             }
+            peer.vertx
+                    .executeBlocking(() -> links.of(
+                            peer.store.find(new InfoHash(file.infoHash())).orElseThrow()))
+                    .onSuccess(link -> {
+                        if (!json) {
+                            System.out.println(file.name() + "  " + link.toMagnet());
+                        }
+                    });
         });
         peer.bus.listen(Addresses.FILE_GONE, file -> {
             if (json) {
@@ -194,20 +230,30 @@ public final class SeedCommand implements Callable<Integer> {
         return entry;
     }
 
-    private static Map<String, Object> described(Endpoint bound, @Nullable Integer web, List<StoredFile> seeded) {
+    private static Map<String, Object> described(
+            Endpoint bound,
+            @Nullable Integer web,
+            @Nullable TorrentVerticle torrents,
+            List<StoredFile> seeded,
+            SeededLinks links)
+            throws IOException {
         var described = new LinkedHashMap<String, Object>();
         described.put("port", bound.port());
         if (web != null) {
             described.put("http_port", web);
         }
-        described.put(
-                "files",
-                seeded.stream()
-                        .map(file -> described(
-                                file.metainfo().name(),
-                                file.metainfo().infoHash(),
-                                file.metainfo().length()))
-                        .toList());
+        if (torrents != null) {
+            described.put("torrent_port", torrents.port());
+        }
+        var entries = new ArrayList<Map<String, Object>>();
+        for (StoredFile file : seeded) {
+            entries.add(described(
+                    file.metainfo().name(),
+                    file.metainfo().infoHash(),
+                    file.metainfo().length()));
+            VersionOptions.describe(links.of(file), entries.getLast());
+        }
+        described.put("files", entries);
         return described;
     }
 }

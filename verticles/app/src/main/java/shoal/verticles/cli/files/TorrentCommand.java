@@ -1,28 +1,35 @@
 package shoal.verticles.cli.files;
 
 import java.io.IOException;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.hash.BlockHashers;
+import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentInfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.cli.common.ProgressLine;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.FileWriter;
+import shoal.verticles.store.KnownTorrents;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Hashes a file and writes its .torrent. */
 @Command(
         name = "torrent",
-        description = "Write the .torrent of a file (BitTorrent v2), and print its hashes and magnet link.",
+        description = "Write the .torrent of a file (a hybrid of v1 and v2), and print its hashes and magnet link.",
         mixinStandardHelpOptions = true)
 public final class TorrentCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "The file to share.")
@@ -35,15 +42,37 @@ public final class TorrentCommand implements Callable<Integer> {
             description = "Where to write it, a file or a folder; else FILE.torrent.")
     private @Nullable Path out;
 
+    @Mixin
+    private VersionOptions version = new VersionOptions();
+
+    @Option(
+            names = "--tracker",
+            paramLabel = "URL",
+            description = "A tracker to name in it (http, https, udp, ws, wss); may be given several times.")
+    private List<String> trackers = List.of();
+
+    @Option(
+            names = "--web-seed",
+            paramLabel = "URL",
+            description = "A web server that has the file; may be given several times.")
+    private List<String> webSeeds = List.of();
+
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
 
     @Override
     public Integer call() throws IOException {
+        boolean isV2 = version.isV2();
+        List<URI> announce = trackers.stream().map(TorrentLink::parseTracker).toList();
+        List<URI> servers = webSeeds.stream().map(WebAddress::parse).toList();
         Metainfo metainfo = hash(file);
+        TorrentLink link = (isV2
+                        ? TorrentLink.of(TorrentInfo.v2(metainfo), metainfo)
+                        : version.of(KnownTorrents.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
+                .with(announce, List.of(), servers);
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;
-        FileWriter.writeAtomically(target, ByteBuffer.wrap(metainfo.toTorrent()), false);
+        FileWriter.writeAtomically(target, ByteBuffer.wrap(link.toTorrent()), false);
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", metainfo.name());
@@ -51,14 +80,14 @@ public final class TorrentCommand implements Callable<Integer> {
             line.put("info_hash", metainfo.infoHash().toHex());
             line.put("pieces_root", metainfo.piecesRoot().toHex());
             line.put("piece_length", metainfo.pieceLength());
-            line.put("magnet", metainfo.magnetLink().toString());
+            VersionOptions.describe(link, line);
             line.put("path", target.toString());
             System.out.println(JsonMapper.shared().writeValueAsString(line));
             return CommandLine.ExitCode.OK;
         }
         System.out.println("info-hash    " + metainfo.infoHash());
         System.out.println("pieces root  " + metainfo.piecesRoot());
-        System.out.println("magnet       " + metainfo.magnetLink());
+        System.out.println("magnet       " + link.toMagnet());
         System.out.println("written to   " + target);
         return CommandLine.ExitCode.OK;
     }

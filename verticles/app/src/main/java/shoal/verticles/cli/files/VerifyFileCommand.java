@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -14,6 +15,8 @@ import picocli.CommandLine.Parameters;
 import shoal.bridge.hash.BlockHashers;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentInfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.store.FileHasher;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -23,7 +26,6 @@ import tools.jackson.databind.json.JsonMapper;
         description = "Compare a file with a .torrent, piece by piece. Exit code 1 if a piece is wrong or missing.",
         mixinStandardHelpOptions = true)
 public final class VerifyFileCommand implements Callable<Integer> {
-    private static final long MAX_TORRENT_BYTES = 64 << 20;
 
     @Parameters(index = "0", paramLabel = "FILE", description = "The file.")
     @SuppressWarnings("NullAway.Init")
@@ -49,7 +51,11 @@ public final class VerifyFileCommand implements Callable<Integer> {
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("ok", right);
-            line.put("info_hash", metainfo.infoHash().toHex());
+            line.put(
+                    "info_hash",
+                    metainfo.isProvisional()
+                            ? Links.read(torrent).hashText()
+                            : metainfo.infoHash().toHex());
             line.put("size", size);
             line.put("expected_size", metainfo.length());
             line.put("pieces", count);
@@ -76,16 +82,16 @@ public final class VerifyFileCommand implements Callable<Integer> {
     }
 
     /** @throws IOException if it can't be read @throws MalformedException if it is no torrent of one file */
-    static Metainfo readTorrent(Path torrent) throws IOException {
-        if (!Files.isRegularFile(torrent)) {
-            throw new IOException(torrent + (Files.exists(torrent) ? " is no file." : " does not exist."));
-        }
-        if (Files.size(torrent) > MAX_TORRENT_BYTES) {
-            throw new MalformedException(
-                    torrent + " has " + Files.size(torrent) + " bytes; a .torrent has at most " + MAX_TORRENT_BYTES);
-        }
+    private static Metainfo readTorrent(Path torrent) throws IOException {
+        byte[] bytes = Links.bytesOf(torrent);
         try {
-            return Metainfo.parse(Files.readAllBytes(torrent));
+            TorrentLink link = TorrentLink.parseTorrent(bytes);
+            TorrentInfo info = Objects.requireNonNull(link.info());
+            if (info.v2Hash() == null && !info.isFolder()) {
+                return Metainfo.provisional(info, info.files().getFirst(), null);
+            }
+            Metainfo file = Metainfo.parse(bytes);
+            return link.shoalHash() == null ? file : file.plain();
         } catch (MalformedException malformed) {
             throw new MalformedException(
                     torrent + ": this is no .torrent of one file: " + malformed.getMessage(), malformed);

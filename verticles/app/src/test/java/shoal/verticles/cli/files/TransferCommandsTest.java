@@ -53,7 +53,7 @@ class TransferCommandsTest {
             bytes[i] = (byte) (i * 131 + (i >> 9));
         }
         Path file = Files.write(directory.resolve("model-196609.gguf"), bytes);
-        assertEquals(0, Main.run(new String[] {"torrent", file.toString()}));
+        assertEquals(0, Main.run(new String[] {"torrent", "--v2", file.toString()}));
         assertTrue(printed().contains("84be5a25763c177a66ce94c96b6e0dd42208f87b220ac1997bcb9bc531452db1"), printed());
         assertTrue(printed().contains("03b3cd8977b2b72ba5d54e16713dbd418857686ba2a8e928e93386619aa8f171"), printed());
         assertTrue(
