@@ -207,6 +207,9 @@ class HouseTest {
         may("verticles.torrent", "codec.bittorrent", "codec.metainfo", "codec.swarm");
         may("verticles.cli", "verticles.torrent");
         may("verticles.wake", "verticles.lan", "codec.wake");
+        may("verticles.torrent.udp", "codec.base");
+        may("verticles.torrent.announce", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
+        may("verticles.torrent.announce", "verticles.web", "codec.base", "codec.tracker");
         may(
                 "verticles.tracker",
                 "verticles.config",

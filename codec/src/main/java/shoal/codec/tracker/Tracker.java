@@ -290,7 +290,7 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
         Group group = asker.group;
         Predicate<Peer> useful = other -> !other.listed.peerId.equals(asker.listed.peerId)
                 && (other.client.webSocket
-                        || other.listed.address.port() != 0
+                        || other.listed.address.port() > AnnounceRequest.NO_PORT
                                 && (other.client.own
                                         || !other.client.address.isLoopback()
                                         || asker.client.address.isLoopback()));

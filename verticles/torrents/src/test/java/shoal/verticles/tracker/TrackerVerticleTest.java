@@ -213,16 +213,16 @@ class TrackerVerticleTest {
     @Test
     void httpClientsLearnOfEachOtherInEveryForm() throws IOException {
         TrackerVerticle tracker = start();
-        assertEquals("[]", peers(reply(tracker, query('a', 1) + "&left=0&ip=10.9.9.9")));
+        assertEquals("[]", peers(reply(tracker, query('a', 4) + "&left=0&ip=10.9.9.9")));
         reply(tracker, query('b', 2) + "&left=18446744073709551615", "X-Forwarded-For: 1.1.1.1, 2001:db8::1");
         Bencode.Dict compact = reply(tracker, query('c', 3) + "&left=0&event=completed");
-        assertEquals("[127.0.0.1:1]", peers(compact));
+        assertEquals("[127.0.0.1:4]", peers(compact));
         assertEquals(
                 "[2001:db8:0:0:0:0:0:1]:2",
                 new PeerAddress(compact.requiredBytes("peers6").latin1()).toString());
         assertTrue(get(tracker, query('c', 3) + "&left=0&compact=0")
-                .contains("d2:ip9:127.0.0.17:peer id20:" + id('a') + "4:porti1ee"));
-        reply(tracker, query('a', 1) + "&event=stopped");
+                .contains("d2:ip9:127.0.0.17:peer id20:" + id('a') + "4:porti4ee"));
+        reply(tracker, query('a', 4) + "&event=stopped");
         assertTrue(get(tracker, "/scrape?info_hash=" + ESCAPED_HASH)
                 .endsWith("d5:filesd20:" + HASH + "d8:completei1e10:downloadedi1e10:incompletei1eeee"));
 

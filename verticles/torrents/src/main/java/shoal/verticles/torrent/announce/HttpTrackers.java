@@ -1,0 +1,97 @@
+package shoal.verticles.torrent.announce;
+
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.PeerAddress;
+import shoal.codec.tracker.AnnounceReply;
+import shoal.codec.tracker.AnnounceRequest;
+import shoal.verticles.web.WebClient;
+import shoal.verticles.web.WebResponse;
+
+/** Announces by HTTP and HTTPS. Each request blocks a virtual thread, so dead trackers take no worker from hashing. */
+final class HttpTrackers implements TrackerTransport {
+    private static final Duration SILENCE = Duration.ofSeconds(15);
+    private static final long WHOLE_REQUEST_MILLIS = 45_000;
+    private static final int MAX_BODY_BYTES = 256 << 10;
+    private static final int REQUESTS_PER_TRACKER = 4;
+
+    private final Context context;
+    private final WebClient web;
+    private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
+    private final Set<Thread> running = new HashSet<>();
+
+    HttpTrackers(Context context, Map<String, String> environment) {
+        this.context = context;
+        web = WebClient.anonymous(environment, HttpTrackers::guard);
+    }
+
+    /** A stranger's torrent chooses the address, and must not be able to send requests to a router's or a local service's pages. */
+    private static void guard(URI address) {
+        if (!String.valueOf(address.normalize().getPath()).matches(".*/announce[\\w./-]*") && isLocal(address.getHost())) {
+            throw new MalformedException("on a local network only a path with /announce is asked");
+        }
+    }
+
+    private static boolean isLocal(String host) {
+        try {
+            InetAddress address = InetAddress.getByName(host);
+            return address.isAnyLocalAddress() || PeerAddress.of(address.getAddress(), 0).isLocal();
+        } catch (UnknownHostException leftToTheProxy) {
+            return false;
+        }
+    }
+
+    @Override
+    public Future<AnnounceReply> announce(URI tracker, AnnounceRequest request) {
+        var reply = new CompletableFuture<AnnounceReply>();
+        Thread thread = Thread.startVirtualThread(() -> {
+            try {
+                reply.complete(inTurn(request.toUrl(tracker)));
+            } catch (IOException failure) {
+                reply.completeExceptionally(new IOException(WebClient.reason(failure)));
+            } catch (InterruptedException | RuntimeException failure) {
+                reply.completeExceptionally(failure);
+            }
+        });
+        running.add(thread);
+        long timer = context.owner().setTimer(WHOLE_REQUEST_MILLIS, _ -> {
+            reply.completeExceptionally(new IOException("it does not answer"));
+            thread.interrupt();
+        });
+        return Future.fromCompletionStage(reply, context).andThen(_ -> {
+            context.owner().cancelTimer(timer);
+            running.remove(thread);
+        });
+    }
+
+    private AnnounceReply inTurn(URI url) throws IOException, InterruptedException {
+        Semaphore turn = turns.computeIfAbsent(url.getRawAuthority(), _ -> new Semaphore(REQUESTS_PER_TRACKER, true));
+        turn.acquire();
+        try (WebResponse response = web.get(url, Map.of(), SILENCE)) {
+            byte[] body = response.body().readNBytes(MAX_BODY_BYTES + 1);
+            if (body.length > MAX_BODY_BYTES) {
+                throw new MalformedException("the answer has more than " + MAX_BODY_BYTES + " bytes");
+            }
+            return AnnounceReply.parse(body);
+        } finally {
+            turn.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        running.forEach(Thread::interrupt);
+    }
+}
