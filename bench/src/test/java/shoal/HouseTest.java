@@ -76,6 +76,8 @@ class HouseTest {
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
         may("codec.relay", "codec.base");
+        may("codec.utp", "codec.base");
+        may("codec.mainline", "codec.base", "codec.metainfo");
         may("codec.tracker", "codec.base", "codec.metainfo");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
@@ -208,6 +210,10 @@ class HouseTest {
         may("verticles.cli", "verticles.torrent");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.torrent.udp", "codec.base");
+        may("verticles.torrent.utp", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
+        may("verticles.torrent.utp", "codec.base", "codec.utp");
+        may("verticles.torrent.mainline", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
+        may("verticles.torrent.mainline", "codec.base", "codec.mainline");
         may("verticles.torrent.announce", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
         may("verticles.torrent.announce", "verticles.web", "codec.base", "codec.tracker");
         may(

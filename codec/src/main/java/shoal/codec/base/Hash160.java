@@ -65,6 +65,11 @@ public final class Hash160 implements Comparable<Hash160> {
         return bytes.clone();
     }
 
+    /** One byte, as 0..255. */
+    public int byteAt(int index) {
+        return bytes[index] & 0xff;
+    }
+
     public String toLatin1() {
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }

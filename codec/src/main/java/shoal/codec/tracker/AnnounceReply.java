@@ -27,7 +27,8 @@ public sealed interface AnnounceReply {
      * @param intervalSeconds 0 if the tracker names none, as with minIntervalSeconds
      * @param warning empty for none, as with trackerId
      */
-    record Peers(List<Endpoint> peers, long intervalSeconds, long minIntervalSeconds, String warning, String trackerId) implements AnnounceReply {
+    record Peers(List<Endpoint> peers, long intervalSeconds, long minIntervalSeconds, String warning, String trackerId)
+            implements AnnounceReply {
         public Peers {
             peers = peers.stream().distinct().limit(MAX_PEERS).toList();
             warning = Bounds.printable(warning);
@@ -36,7 +37,9 @@ public sealed interface AnnounceReply {
 
     /** Reads the body of an HTTP answer: compact (BEP 23), a list of dictionaries (BEP 3), peers6 (BEP 7). @throws MalformedException otherwise */
     static AnnounceReply parse(byte[] body) {
-        if (body.length == 0 || body[0] != 'd' || !(Bencode.parsePrefix(body, 0).value() instanceof Bencode.Dict reply)) {
+        if (body.length == 0
+                || body[0] != 'd'
+                || !(Bencode.parsePrefix(body, 0).value() instanceof Bencode.Dict reply)) {
             throw new MalformedException("the answer is no bencoded dictionary");
         }
         if (reply.get("failure reason") != null) {

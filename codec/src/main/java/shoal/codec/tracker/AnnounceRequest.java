@@ -13,7 +13,16 @@ import shoal.codec.base.Hash160;
  * @param trackerId what the tracker has asked to be sent back, one character a byte; empty for nothing
  */
 public record AnnounceRequest(
-        Hash160 infoHash, Hash160 peerId, int port, long uploaded, long downloaded, long left, AnnounceEvent event, int wanted, int key, String trackerId) {
+        Hash160 infoHash,
+        Hash160 peerId,
+        int port,
+        long uploaded,
+        long downloaded,
+        long left,
+        AnnounceEvent event,
+        int wanted,
+        int key,
+        String trackerId) {
     /** Many trackers refuse port 0, so clients say 1 for it. */
     static final int NO_PORT = 1;
 
@@ -33,7 +42,8 @@ public record AnnounceRequest(
                 + "info_hash=" + TrackerQuery.escape(infoHash.toLatin1())
                 + "&peer_id=" + TrackerQuery.escape(peerId.toLatin1())
                 + "&port=" + toldPort() + "&uploaded=" + uploaded + "&downloaded=" + downloaded + "&left=" + toldLeft()
-                + "&compact=1&no_peer_id=1&numwant=" + wanted + "&key=" + HexFormat.of().toHexDigits(key)
+                + "&compact=1&no_peer_id=1&numwant=" + wanted + "&key="
+                + HexFormat.of().toHexDigits(key)
                 + (event == AnnounceEvent.NONE ? "" : "&event=" + event.word())
                 + (trackerId.isEmpty() ? "" : "&trackerid=" + TrackerQuery.escape(trackerId)));
     }

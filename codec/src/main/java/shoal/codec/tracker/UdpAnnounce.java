@@ -83,7 +83,9 @@ public final class UdpAnnounce implements Machine<UdpAnnounce.Input, UdpAnnounce
         }
         int action = datagram.getInt(0);
         if (action == ERROR) {
-            String reason = StandardCharsets.UTF_8.decode(datagram.position(HEADER_BYTES)).toString();
+            String reason = StandardCharsets.UTF_8
+                    .decode(datagram.position(HEADER_BYTES))
+                    .toString();
             return end(new Replied(new AnnounceReply.Refusal(reason.replace("\0", ""))));
         }
         if (action == CONNECT && awaited == CONNECT && datagram.remaining() >= 16) {
@@ -101,7 +103,11 @@ public final class UdpAnnounce implements Machine<UdpAnnounce.Input, UdpAnnounce
         int interval = datagram.getInt(HEADER_BYTES);
         String peers = StandardCharsets.ISO_8859_1.decode(datagram.position(20)).toString();
         return end(new Replied(new AnnounceReply.Peers(
-                AnnounceReply.compactPeers(peers, v6 ? PeerAddress.V6_BYTES : PeerAddress.V4_BYTES), interval, 0, "", "")));
+                AnnounceReply.compactPeers(peers, v6 ? PeerAddress.V6_BYTES : PeerAddress.V4_BYTES),
+                interval,
+                0,
+                "",
+                "")));
     }
 
     private List<Effect> end(Effect last) {
@@ -130,7 +136,8 @@ public final class UdpAnnounce implements Machine<UdpAnnounce.Input, UdpAnnounce
 
     private void putUrlData(ByteWriter out) {
         String query = tracker.getRawQuery();
-        byte[] url = (Objects.requireNonNullElse(tracker.getRawPath(), "") + (query == null ? "" : "?" + query)).getBytes(StandardCharsets.UTF_8);
+        byte[] url = (Objects.requireNonNullElse(tracker.getRawPath(), "") + (query == null ? "" : "?" + query))
+                .getBytes(StandardCharsets.UTF_8);
         for (int at = 0; at < url.length; at += 255) {
             byte[] part = Arrays.copyOfRange(url, at, Math.min(url.length, at + 255));
             out.putByte(URL_DATA).putByte(part.length).putBytes(part);

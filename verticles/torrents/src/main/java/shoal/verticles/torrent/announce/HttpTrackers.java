@@ -39,7 +39,8 @@ final class HttpTrackers implements TrackerTransport {
 
     /** A stranger's torrent chooses the address, and must not be able to send requests to a router's or a local service's pages. */
     private static void guard(URI address) {
-        if (!String.valueOf(address.normalize().getPath()).matches(".*/announce[\\w./-]*") && isLocal(address.getHost())) {
+        if (!String.valueOf(address.normalize().getPath()).matches(".*/announce[\\w./-]*")
+                && isLocal(address.getHost())) {
             throw new MalformedException("on a local network only a path with /announce is asked");
         }
     }
@@ -47,7 +48,8 @@ final class HttpTrackers implements TrackerTransport {
     private static boolean isLocal(String host) {
         try {
             InetAddress address = InetAddress.getByName(host);
-            return address.isAnyLocalAddress() || PeerAddress.of(address.getAddress(), 0).isLocal();
+            return address.isAnyLocalAddress()
+                    || PeerAddress.of(address.getAddress(), 0).isLocal();
         } catch (UnknownHostException leftToTheProxy) {
             return false;
         }

@@ -45,7 +45,8 @@ final class TrackerAnnouncement implements Announcement {
         this.transport = transport;
         this.news = news;
         this.key = key;
-        schedule = new MachineDriver<>(vertx, new AnnounceSchedule(new SplittableRandom()), new AnnounceSchedule.Tick(), this::carryOut);
+        schedule = new MachineDriver<>(
+                vertx, new AnnounceSchedule(new SplittableRandom()), new AnnounceSchedule.Tick(), this::carryOut);
     }
 
     /** Returns a future that completes when it has ended. */
@@ -82,7 +83,8 @@ final class TrackerAnnouncement implements Announcement {
 
     private void carryOut(AnnounceSchedule.Effect effect) {
         switch (effect) {
-            case AnnounceSchedule.Send(AnnounceEvent event) -> transport.announce(tracker, request(event)).onComplete(this::take);
+            case AnnounceSchedule.Send(AnnounceEvent event) ->
+                transport.announce(tracker, request(event)).onComplete(this::take);
             case AnnounceSchedule.Ended _ -> end();
         }
     }
@@ -91,12 +93,22 @@ final class TrackerAnnouncement implements Announcement {
         Swarm.Progress progress = swarm.progress();
         int wanted = stopping ? 0 : Math.clamp(swarm.room(), 0, MAX_WANTED);
         return new AnnounceRequest(
-                swarm.infoHash(), swarm.peerId(), swarm.port(), progress.uploaded(), progress.downloaded(), progress.left(), event, wanted, key, trackerId);
+                swarm.infoHash(),
+                swarm.peerId(),
+                swarm.port(),
+                progress.uploaded(),
+                progress.downloaded(),
+                progress.left(),
+                event,
+                wanted,
+                key,
+                trackerId);
     }
 
     private void take(AsyncResult<AnnounceReply> result) {
         if (result.failed()) {
-            state = TrackerNews.redact(tracker, Objects.requireNonNullElse(result.cause().getMessage(), "the request was interrupted"));
+            state = TrackerNews.redact(
+                    tracker, Objects.requireNonNullElse(result.cause().getMessage(), "the request was interrupted"));
             if (!failing && !stopping) {
                 failing = true;
                 news.lost(tracker, state);
@@ -118,7 +130,9 @@ final class TrackerAnnouncement implements Announcement {
     private void accept(AnnounceReply.Peers reply) {
         // A tracker on another machine cannot mean this one's loopback.
         boolean isHere = LOOPBACK.matcher(tracker.getHost()).matches();
-        List<Endpoint> peers = reply.peers().stream().filter(peer -> isHere || !LOOPBACK.matcher(peer.host()).matches()).toList();
+        List<Endpoint> peers = reply.peers().stream()
+                .filter(peer -> isHere || !LOOPBACK.matcher(peer.host()).matches())
+                .toList();
         state = "named " + peers.size() + (peers.size() == 1 ? " peer" : " peers");
         trackerId = reply.trackerId().isEmpty() ? trackerId : reply.trackerId();
         remark(reply.warning());

@@ -17,13 +17,20 @@ import shoal.verticles.torrent.spi.Swarm;
 public final class TrackerDiscovery implements Discovery {
     private final Context context;
     private final Map<String, TrackerTransport> transports;
+    private final List<URI> ownTrackers;
+    private final TrackerTransport direct;
     private final TrackerNews news = new TrackerNews();
     private final Set<Announcement> running = new HashSet<>();
     private final SecureRandom random = new SecureRandom();
 
-    /** @param environment names proxies and certificates; no token and no .netrc is used */
-    public TrackerDiscovery(Context context, Map<String, String> environment) {
+    /**
+     * @param environment names proxies and certificates; no token and no .netrc is used
+     * @param ownTrackers those in this process, which are never asked through a proxy
+     */
+    public TrackerDiscovery(Context context, Map<String, String> environment, List<URI> ownTrackers) {
         this.context = context;
+        this.ownTrackers = ownTrackers;
+        direct = new HttpTrackers(context, Map.of());
         var http = new HttpTrackers(context, environment);
         transports = Map.of("http", http, "https", http, "udp", new UdpTrackers(context));
     }
@@ -34,7 +41,13 @@ public final class TrackerDiscovery implements Discovery {
         for (URI tracker : swarm.trackers()) {
             TrackerTransport transport = transports.get(tracker.getScheme());
             if (transport != null) {
-                var announcement = new TrackerAnnouncement(context.owner(), swarm, tracker, transport, news, random.nextInt());
+                var announcement = new TrackerAnnouncement(
+                        context.owner(),
+                        swarm,
+                        tracker,
+                        ownTrackers.contains(tracker) ? direct : transport,
+                        news,
+                        random.nextInt());
                 running.add(announcement);
                 announcement.start().onComplete(_ -> running.remove(announcement));
                 begun.add(announcement);
@@ -46,7 +59,10 @@ public final class TrackerDiscovery implements Discovery {
     @Override
     public Future<Void> close() {
         return Future.join(List.copyOf(running).stream().map(Announcement::stop).toList())
-                .andThen(_ -> transports.values().forEach(TrackerTransport::close))
+                .andThen(_ -> {
+                    transports.values().forEach(TrackerTransport::close);
+                    direct.close();
+                })
                 .mapEmpty();
     }
 }

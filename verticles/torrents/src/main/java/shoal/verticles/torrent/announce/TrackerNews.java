@@ -23,7 +23,8 @@ final class TrackerNews {
 
     /** A tracker's or a library's words, which may quote the address. */
     static String redact(URI tracker, String words) {
-        String secrets = tracker.getRawUserInfo() + "/" + tracker.getRawPath() + "/" + String.valueOf(tracker.getRawQuery()).replaceAll("[^&=]*=", "");
+        String secrets = tracker.getRawUserInfo() + "/" + tracker.getRawPath() + "/"
+                + String.valueOf(tracker.getRawQuery()).replaceAll("[^&=]*=", "");
         String safe = words;
         for (String part : secrets.split("[/&:]", -1)) {
             if (part.length() >= SHORTEST_SECRET && !part.startsWith("announce")) {
@@ -35,13 +36,17 @@ final class TrackerNews {
 
     void lost(URI tracker, String reason) {
         if (failing.merge(shown(tracker), 1, Integer::sum) == 1) {
-            LOG.warn("the tracker {} cannot be used: {}. Transfers go on, and it is tried again.", shown(tracker), reason);
+            LOG.warn(
+                    "the tracker {} cannot be used: {}. Transfers go on, and it is tried again.",
+                    shown(tracker),
+                    reason);
         }
     }
 
     /** An announcement fails no longer. @param answered false if it was stopped */
     void settled(URI tracker, boolean answered) {
-        if (failing.compute(shown(tracker), (_, count) -> count == null || count == 1 ? null : count - 1) == null && answered) {
+        if (failing.compute(shown(tracker), (_, count) -> count == null || count == 1 ? null : count - 1) == null
+                && answered) {
             LOG.info("the tracker {} answers again", shown(tracker));
         }
     }

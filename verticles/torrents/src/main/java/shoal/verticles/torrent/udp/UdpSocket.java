@@ -103,7 +103,8 @@ public final class UdpSocket {
                         .filter(address -> address.isUnicast() && speaks(address.isV6()))
                         .toList();
                 if (usable.isEmpty()) {
-                    found.completeExceptionally(new IOException("its address cannot be reached from " + bound.getHostString()));
+                    found.completeExceptionally(
+                            new IOException("its address cannot be reached from " + bound.getHostString()));
                 } else {
                     found.complete(usable);
                 }

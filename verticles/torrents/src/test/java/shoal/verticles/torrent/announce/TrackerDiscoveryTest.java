@@ -29,7 +29,8 @@ import shoal.verticles.tracker.TrackerVerticle;
 class TrackerDiscoveryTest {
     private final Vertx vertx = Vertx.vertx();
     private final Context context = vertx.getOrCreateContext();
-    private final TrackerDiscovery discovery = new TrackerDiscovery(context, Map.of("HF_TOKEN", "hf_secret"));
+    private final TrackerDiscovery discovery =
+            new TrackerDiscovery(context, Map.of("HF_TOKEN", "hf_secret"), List.of());
 
     @AfterEach
     void close() throws Exception {
@@ -42,12 +43,18 @@ class TrackerDiscoveryTest {
     }
 
     private String server(Consumer<HttpServerRequest> handler) {
-        return "http://127.0.0.1:" + await(vertx.createHttpServer().requestHandler(handler::accept).listen(0, "127.0.0.1")).actualPort();
+        return "http://127.0.0.1:"
+                + await(vertx.createHttpServer().requestHandler(handler::accept).listen(0, "127.0.0.1"))
+                        .actualPort();
     }
 
     @Test
     void twoClientsMeetAtShoalsTracker() throws Exception {
-        var tracker = new TrackerVerticle(new ProfileReader().set("tracker.port=0").set("tracker.intervalSeconds=2").read().tracker());
+        var tracker = new TrackerVerticle(new ProfileReader()
+                .set("tracker.port=0")
+                .set("tracker.intervalSeconds=2")
+                .read()
+                .tracker());
         await(vertx.deployVerticle(tracker));
         String address = tracker.addresses("127.0.0.1").getLast().toString();
         var first = new RecordingSwarm("a", 1001, "ws://127.0.0.1:1", address);
@@ -69,7 +76,8 @@ class TrackerDiscoveryTest {
                 return;
             }
             if (request.query().contains("&port=1001")) {
-                taken.add(request.getParam("event") + " " + request.getParam("trackerid") + " " + request.getHeader("Authorization"));
+                taken.add(request.getParam("event") + " " + request.getParam("trackerid") + " "
+                        + request.getHeader("Authorization"));
             }
             request.response().end("d8:intervali900e5:peers6:abcd\1\1" + "10:tracker id2:t1e");
         });
@@ -90,9 +98,11 @@ class TrackerDiscoveryTest {
     @Test
     void aPasskeyIsNeverShownEvenIfTheTrackerQuotesIt() throws Exception {
         String words = "passkey PATHKEY123 or querykey456 is unknown";
-        String address = server(request -> request.response().end("d14:failure reason" + words.length() + ":" + words + "e"));
+        String address =
+                server(request -> request.response().end("d14:failure reason" + words.length() + ":" + words + "e"));
         try (var log = new CapturedLog()) {
-            Announcement announcement = announce(new RecordingSwarm("a", 1, address + "/pathkey123/announce?passkey=querykey456"));
+            Announcement announcement =
+                    announce(new RecordingSwarm("a", 1, address + "/pathkey123/announce?passkey=querykey456"));
             log.awaitLine("the tracker " + address + " says about model.gguf: passkey … or … is unknown");
             assertEquals(address + " (refuses: passkey … or … is unknown)", on(context, announcement::status));
         }
@@ -108,11 +118,16 @@ class TrackerDiscoveryTest {
         Map<String, String> reasons = Map.of(
                 server(request -> request.response().end("<html>")), "no bencoded dictionary",
                 server(request -> request.response().end("d".repeat(300_000))), "more than 262144 bytes",
-                server(request -> request.response().setStatusCode(302).putHeader("Location", other + "/admin").end()), "only a path with /announce");
+                server(request -> request.response()
+                                .setStatusCode(302)
+                                .putHeader("Location", other + "/admin")
+                                .end()),
+                        "only a path with /announce");
         for (var each : reasons.entrySet()) {
             try (var log = new CapturedLog()) {
                 announce(new RecordingSwarm("a", 1, each.getKey() + "/announce"));
-                String line = log.awaitLine("the tracker " + each.getKey() + " cannot be used.*").getLast();
+                String line = log.awaitLine("the tracker " + each.getKey() + " cannot be used.*")
+                        .getLast();
                 assertTrue(line.contains(each.getValue()), line);
             }
         }
