@@ -47,6 +47,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.hub.HubToken;

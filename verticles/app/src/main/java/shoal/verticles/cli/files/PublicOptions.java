@@ -2,6 +2,7 @@ package shoal.verticles.cli.files;
 
 import java.util.List;
 import picocli.CommandLine.Option;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 

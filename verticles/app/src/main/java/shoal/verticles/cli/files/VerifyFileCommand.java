@@ -17,6 +17,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.verticles.config.Links;
 import shoal.verticles.store.FileHasher;
 import tools.jackson.databind.json.JsonMapper;
 

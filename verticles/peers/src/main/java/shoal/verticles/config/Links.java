@@ -1,4 +1,4 @@
-package shoal.verticles.cli.files;
+package shoal.verticles.config;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -11,7 +11,6 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Torrent;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.config.Home;
 
 /** Reads a command's argument as a magnet link or a .torrent file, and holds the words on what {@code --public} shows to others. */
 public final class Links {
@@ -43,7 +42,7 @@ public final class Links {
                 : read(Home.path(text));
     }
 
-    static TorrentLink read(Path torrent) throws IOException {
+    public static TorrentLink read(Path torrent) throws IOException {
         byte[] bytes = bytesOf(torrent);
         try {
             return TorrentLink.parseTorrent(bytes);
@@ -59,7 +58,7 @@ public final class Links {
         }
     }
 
-    static byte[] bytesOf(Path torrent) throws IOException {
+    public static byte[] bytesOf(Path torrent) throws IOException {
         if (!Files.isRegularFile(torrent)) {
             throw new IOException(torrent + (Files.exists(torrent) ? " is no file." : " does not exist."));
         }
