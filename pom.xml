@@ -54,6 +54,7 @@
     <slf4j.version>2.0.20</slf4j.version>
     <twelvemonkeys.version>3.15.0</twelvemonkeys.version>
     <vertx.version>5.2.3</vertx.version>
+    <webrtc-java.version>0.14.0</webrtc-java.version>
     <zxing.version>3.5.4</zxing.version>
 
     <!-- Tools of the build. -->

@@ -184,7 +184,7 @@ class HouseTest {
         }
         may("verticles.quic", "bridge.library", "verticles.identity", "codec.base", "codec.wire");
         may("verticles.quic", "verticles.driver", "codec.relay");
-        may("verticles.launcher", "codec.relay");
+        may("verticles.launcher", "codec.relay", "codec.dht", "verticles.client", "verticles.torrent.webrtc");
 
         // The verticles: shared rooms, logic, and never one another.
         for (String verticle : VERTICLES) {
@@ -208,6 +208,13 @@ class HouseTest {
         may("verticles.torrent", "verticles.torrent.spi", "verticles.torrent.tcp", "verticles.hub");
         may("verticles.torrent", "codec.bittorrent", "codec.metainfo", "codec.swarm");
         may("verticles.cli", "verticles.torrent");
+        may(
+                "verticles.torrent.webrtc",
+                "verticles.torrent.spi",
+                "verticles.config",
+                "verticles.driver",
+                "verticles.web");
+        may("verticles.torrent.webrtc", "bridge.library", "codec.base", "codec.metainfo", "codec.tracker");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.torrent.udp", "codec.base");
         may("verticles.torrent.utp", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
@@ -493,6 +500,7 @@ class HouseTest {
                         "image decoding",
                         under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
                         "verticles.picture"),
+                alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common"),
                 alone("JLine", under("org.jline"), "verticles.cli.model"),

@@ -20,6 +20,7 @@ public final class TrespasserManager {
     picocli.CommandLine commandLine;
     org.jline.reader.LineReader lines;
     javax.jmdns.JmDNS dns;
+    dev.onvoid.webrtc.RTCConfiguration webRtc;
     io.nayuki.qrcodegen.QrCode code;
     ch.qos.logback.classic.Level level;
     com.networknt.schema.Schema schema;

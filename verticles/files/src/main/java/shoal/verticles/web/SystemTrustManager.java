@@ -52,6 +52,11 @@ public final class SystemTrustManager implements X509TrustManager {
         }
     }
 
+    /** For a TLS library that makes its own context. */
+    public static SystemTrustManager of(Map<String, String> environment) {
+        return new SystemTrustManager(environment);
+    }
+
     /** A context for clients. It is the JVM's default where the user has set that up by {@code javax.net.ssl} properties. */
     public static SSLContext context(Map<String, String> environment) {
         try {

@@ -44,7 +44,7 @@ final class Asking {
     private final Peers endpoint;
     private final Frame.Generate original;
     private final @Nullable SamplingValues chosen;
-    private final Consumer<String> heard;
+    private final GenerateClient.Listener heard;
 
     private final Promise<GenerateClient.Answer> whole = Promise.promise();
     private final List<Frame.GeneratedToken> pieces = new ArrayList<>();
@@ -73,7 +73,7 @@ final class Asking {
             Peers endpoint,
             Frame.Generate request,
             @Nullable SamplingValues chosen,
-            Consumer<String> heard) {
+            GenerateClient.Listener heard) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.original = request;
@@ -99,6 +99,12 @@ final class Asking {
         askFirst(coordinators, 0);
     }
 
+    void withdraw() {
+        if (whole.tryFail("the request was withdrawn") && telling != null) {
+            telling.stream.reset();
+        }
+    }
+
     private void askFirst(List<Endpoint> coordinators, int index) {
         boolean last = index + 1 == coordinators.size();
         endpoint.connect(coordinators.get(index))
@@ -112,6 +118,10 @@ final class Asking {
                     }
                 }))
                 .onSuccess(stream -> {
+                    if (whole.future().isComplete()) {
+                        stream.reset();
+                        return;
+                    }
                     telling = new Telling(
                             stream,
                             others.get(index),
@@ -277,7 +287,7 @@ final class Asking {
                         if (started == null) {
                             started = begun;
                         }
-                        tell(piece.text());
+                        tell(piece.token(), piece.text());
                     }
                 }
                 case Frame.GenerationDone done -> done(done);
@@ -293,9 +303,9 @@ final class Asking {
             }
         }
 
-        private void tell(String text) {
+        private void tell(@Nullable Integer token, String text) {
             try {
-                heard.accept(text);
+                heard.hear(token, text);
             } catch (RuntimeException unheard) {
                 whole.tryFail(unheard);
                 stream.reset();
@@ -327,7 +337,7 @@ final class Asking {
                 return;
             }
             text.append(done.text());
-            tell(done.text());
+            tell(null, done.text());
             Frame.GenerationStarted start = started == null ? begun : started;
             whole.tryComplete(new GenerateClient.Answer(
                     start == null ? List.of() : start.promptTokens(),

@@ -1,5 +1,6 @@
 package shoal.verticles.client;
 
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.util.List;
@@ -12,6 +13,7 @@ import shoal.codec.wire.SamplingValues;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a coordinator to go on with a text, and hears it token by token. */
@@ -67,9 +69,32 @@ public final class GenerateClient implements AutoCloseable {
             Frame.Generate request,
             @Nullable SamplingValues chosen,
             Consumer<String> heard) {
-        var asking = new Asking(vertx, endpoint, request, chosen, heard);
+        var asking = new Asking(vertx, endpoint, request, chosen, (_, text) -> heard.accept(text));
         vertx.runOnContext(_ -> asking.begin(coordinators));
         return Blocking.await(asking.whole());
+    }
+
+    public interface Listener {
+        /** @param token null for the text that was held back until the end */
+        void hear(@Nullable Integer token, String text);
+    }
+
+    /**
+     * The same from a process of the swarm, without blocking. The listener is called on the caller's context.
+     *
+     * @param withdrawn ends the request when it completes
+     */
+    public static Future<Answer> generate(
+            Peers peers,
+            List<Endpoint> coordinators,
+            Frame.Generate request,
+            SamplingValues chosen,
+            Listener heard,
+            Future<Void> withdrawn) {
+        var asking = new Asking(peers.vertx(), peers, request, chosen, heard);
+        asking.begin(coordinators);
+        withdrawn.onComplete(_ -> asking.withdraw());
+        return asking.whole();
     }
 
     @Override

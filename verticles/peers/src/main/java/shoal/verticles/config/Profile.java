@@ -29,6 +29,7 @@ public record Profile(
         Store store,
         Torrent torrent,
         Tracker tracker,
+        WebRtc webrtc,
         Upload upload,
         Download download,
         Push push,
@@ -167,6 +168,23 @@ public record Profile(
 
         public int shortestIntervalSeconds() {
             return Math.min(minIntervalSeconds, intervalSeconds);
+        }
+    }
+
+    public record WebRtc(
+            boolean enabled,
+            String ice,
+            List<String> servers,
+            @Nullable String turnSecretFile,
+            @Nullable String turnUser,
+            int turnSeconds,
+            long relayBytes,
+            long relayBytesPerPeer,
+            boolean generate,
+            int generations,
+            int generatedTokens) {
+        public boolean isRelayOnly() {
+            return ice.equals("relay");
         }
     }
 

@@ -1,0 +1,119 @@
+package shoal.verticles.torrent.webrtc;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.torrent.spi.SharedFile;
+import shoal.verticles.torrent.spi.Swarm;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** What Shoal's own peers say beside the classic wire; docs/BROWSER.md lists the messages. This process gives here, and takes by the wire. */
+final class ControlChannel {
+    private static final int CONTROL_ID = 100;
+    private static final int BULK_ID = 101;
+
+    private final Rtc.Channel control;
+    private final Rtc.Channel bulk;
+    private final Swarm swarm;
+    private final Tabs tabs;
+    private final Consumer<String> end;
+    private final TabGenerations generations;
+    private @Nullable BulkUploads uploads;
+    private String taker = "";
+    private boolean isTab;
+    private boolean isClosed;
+    private boolean hasHeard;
+
+    ControlChannel(Rtc.Connection connection, Swarm swarm, Tabs tabs, Consumer<String> end) {
+        control = connection.agreed("control", CONTROL_ID, false);
+        bulk = connection.agreed("bulk", BULK_ID, true);
+        this.swarm = swarm;
+        this.tabs = tabs;
+        this.end = end;
+        generations = new TabGenerations(tabs.offer(), swarm.name(), this::say);
+    }
+
+    void start(String peer) {
+        taker = peer;
+        ObjectNode hello = Json.message("hello").put("kind", "node");
+        generations.models().forEach(hello.putArray("models")::add);
+        say(hello);
+        tick();
+        bulk.onMessage(_ -> {});
+        control.onMessage(this::receive);
+    }
+
+    /** Whether the other end is a tab, which pings. */
+    boolean isTab() {
+        return isTab;
+    }
+
+    /** Whether a message has come since the last call. */
+    boolean hasHeard() {
+        boolean heard = hasHeard;
+        hasHeard = false;
+        return heard;
+    }
+
+    void tick() {
+        if (uploads != null) {
+            uploads.tellNews();
+            return;
+        }
+        SharedFile file = swarm.file();
+        if (file != null && BulkUploads.canServe(file)) {
+            uploads = new BulkUploads(file, taker, bulk, this::say, end, tabs.readBytes());
+        }
+    }
+
+    void close(String reason) {
+        say(Json.message("bye").put("reason", reason));
+        isClosed = true;
+        generations.close();
+        if (uploads != null) {
+            uploads.close();
+        }
+    }
+
+    private void say(JsonNode message) {
+        if (!isClosed) {
+            control.send(Json.bytes(message));
+        }
+    }
+
+    private void receive(ByteBuffer bytes) {
+        if (isClosed) {
+            return;
+        }
+        hasHeard = true;
+        int size = bytes.remaining();
+        try {
+            handle(Json.parse(StandardCharsets.UTF_8.decode(bytes).toString()), size);
+        } catch (MalformedException violation) {
+            end.accept(String.valueOf(violation.getMessage()));
+        }
+    }
+
+    private void handle(JsonNode message, int size) {
+        switch (message.path("type").stringValue("")) {
+            case "hello" -> isTab = message.path("kind").stringValue("").equals("tab");
+            case "ping" -> say(Json.message("pong").put("id", message.path("id").asLong(0)));
+            case "want" -> uploads().want(message);
+            case "cancel" -> uploads().cancel(message);
+            case "inference_request" -> generations.request(message, size);
+            case "inference_cancel" -> generations.cancel(message);
+            case "bye" -> end.accept("it said goodbye (" + Json.quoted(message.path("reason")) + ")");
+            default -> {} // Later versions may say more.
+        }
+    }
+
+    private BulkUploads uploads() {
+        if (uploads == null) {
+            throw new MalformedException("it asks for pieces that were not offered");
+        }
+        return uploads;
+    }
+}

@@ -1,0 +1,5 @@
+/** Browser tabs as peers: WebSocket trackers, data channels, and Shoal's own channels for pieces and generation. All but the Native classes run on the torrent verticle's context. */
+@NullMarked
+package shoal.verticles.torrent.webrtc;
+
+import org.jspecify.annotations.NullMarked;
