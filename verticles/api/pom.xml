@@ -46,4 +46,19 @@
       <artifactId>marked</artifactId>
     </dependency>
   </dependencies>
+  <build>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+      </resource>
+      <!-- The page imports the module shoal-peer. -->
+      <resource>
+        <directory>../browser/peer</directory>
+        <targetPath>page/peer</targetPath>
+        <includes>
+          <include>*.js</include>
+        </includes>
+      </resource>
+    </resources>
+  </build>
 </project>

@@ -1,0 +1,6 @@
+export { clearStorage } from "./disk.js";
+export { p2pTransport, shardLoader } from "./doppler.js";
+export { SwarmError } from "./errors.js";
+export { whyUnsupported } from "./options.js";
+export { P2PSwarm } from "./swarm.js";
+export { TrackerClient } from "./tracker.js";

@@ -1,0 +1,225 @@
+// What the tests and the bench share: a web server, Chromium, trackers, and Shoal's processes.
+// Run them through offline.sh. SHOAL_CHROMIUM is the browser, and SHOAL_COMMAND the program as a JSON list of words.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { createCipheriv, createHash } from "node:crypto";
+import { once } from "node:events";
+import { createReadStream, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { networkInterfaces } from "node:os";
+import { extname, join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { chromium } from "playwright-core";
+
+export const MIB = 2 ** 20;
+export const HOST = "10.88.0.1";
+export const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
+
+const PATIENCE_MS = 25_000;
+const TYPES = { ".js": "text/javascript", ".html": "text/html", ".json": "application/json" };
+const ownAddresses = Object.values(networkInterfaces()).flatMap((all) => all.filter(({ family }) => family === "IPv4"));
+assert(
+  ownAddresses.every(({ address }) => ["127.0.0.1", HOST].includes(address)),
+  "Run this through offline.sh, so that no client can reach a public server.",
+);
+
+export const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
+
+/** Writes a file of the same random bytes in each run. */
+export function makeFile(name, size) {
+  const key = createHash("sha256").update(name).digest();
+  const bytes = createCipheriv("aes-256-ctr", key, Buffer.alloc(16)).update(Buffer.alloc(size));
+  writeFileSync(name, bytes);
+  return { name, size, bytes, hash: sha256(bytes) };
+}
+
+/** Polls until the check returns something true, and returns that. */
+export async function until(check, what = check) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; ) {
+    const result = await check();
+    if (result) return result;
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  assert.fail(`waited in vain for ${typeof what === "function" && what !== check ? await what() : what}`);
+}
+
+/** Serves the module at /peer, the packages at /node_modules, and the working folder at /files, with ranges. */
+export async function startSite() {
+  const roots = { peer: "verticles/browser/peer", node_modules: "verticles/browser/test/node_modules" };
+  const server = createServer((request, response) => {
+    const [, first, ...rest] = new URL(request.url, "http://site").pathname.split("/").map(decodeURIComponent);
+    const path = roots[first] ? join(REPOSITORY, roots[first], ...rest) : join(".", ...rest);
+    response.setHeader("Access-Control-Allow-Origin", "*");
+    if (!first) return response.setHeader("Content-Type", "text/html").end("<!doctype html><title>lab</title>");
+    if (!existsSync(path) || !statSync(path).isFile()) return response.writeHead(404).end();
+    const [, start, end] = request.headers.range?.match(/(\d+)-(\d+)/)?.map(Number) ?? [];
+    response.writeHead(end ? 206 : 200, { "Content-Type": TYPES[extname(path)] ?? "application/octet-stream" });
+    createReadStream(path, { start, end }).pipe(response);
+  });
+  await once(server.listen(0).unref(), "listening");
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+/** It keeps its storage on disk, as a user's browser does. */
+export async function startBrowser(profile = "profile") {
+  const browser = await chromium.launchPersistentContext(profile, {
+    executablePath: process.env.SHOAL_CHROMIUM ?? "/usr/bin/chromium",
+    args: ["--disable-gpu", "--disable-quic"],
+  });
+  browser.setDefaultTimeout(PATIENCE_MS);
+  return browser;
+}
+
+/** Runs in each tab. A swarm that `start` has made notes its warnings in `said`. */
+function equipTab() {
+  window.said = [];
+  window.hashOf = async (bytes) =>
+    Array.from(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)), (byte) =>
+      byte.toString(16).padStart(2, "0"),
+    ).join("");
+  window.start = async (source, options) => {
+    const { P2PSwarm } = await import("/peer/index.js");
+    const bytes = source.torrent && (await (await fetch(`/files/${source.torrent}`)).arrayBuffer());
+    window.swarm = new P2PSwarm(bytes ?? source, options).on("warning", (message) => said.push(message));
+    await swarm.join();
+  };
+  window.startWebTorrent = async () => {
+    const { default: WebTorrent } = await import("/node_modules/webtorrent/dist/webtorrent.min.js");
+    return new WebTorrent({ dht: false, lsd: false, tracker: { rtcConfig: { iceServers: [] } } });
+  };
+}
+
+export class Tab {
+  /** Uncaught errors of all tabs. */
+  static errors = [];
+
+  static async open(browser, site) {
+    const page = await browser.newPage();
+    page.on("pageerror", (error) => Tab.errors.push(error.stack));
+    await page.addInitScript(equipTab);
+    await page.goto(site);
+    return new Tab(page);
+  }
+
+  constructor(page) {
+    this.page = page;
+    this.run = page.evaluate.bind(page);
+  }
+
+  /** @param source a magnet link, a manifest, or {torrent: FILE} */
+  async join(source, options = {}) {
+    await this.run(([source, options]) => start(source, options), [source, options]);
+    return this;
+  }
+
+  async seed(source, file, options) {
+    await this.join(source, { quotaBytes: 0, ...options });
+    await this.run(async (name) => swarm.seed(await (await fetch(`/files/${name}`)).blob()), file.name);
+    return this;
+  }
+
+  begin() {
+    return this.run(() => void swarm.downloadAll().catch(() => {}));
+  }
+
+  /** Checks the bytes, and returns the swarm's figures. */
+  async finish(file) {
+    await this.begin();
+    await this.until(({ bytes }) => bytes === file.size);
+    assert.equal(await this.run(async (size) => hashOf(await swarm.read({ offset: 0, size })), file.size), file.hash);
+    return this.stats();
+  }
+
+  stats() {
+    return this.run(() => ({ ...swarm.getStats(), peers: swarm.getPeers().map(({ kind }) => kind), said }));
+  }
+
+  until(holds) {
+    return until(
+      async () => holds(await this.stats()),
+      async () => `${holds}, with ${JSON.stringify(await this.stats())}`,
+    );
+  }
+
+  says(words) {
+    return this.until(({ said }) => said.some((line) => words.test(line)));
+  }
+}
+
+/** bittorrent-tracker's server. */
+export async function startTracker(port = 0) {
+  const { Server } = await import("bittorrent-tracker");
+  const server = new Server({ udp: false, http: false, ws: true, stats: false });
+  await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
+  const bound = server.http.address().port;
+  const sockets = [];
+  server.ws.on("connection", (socket) => sockets.push(socket));
+  const stop = () => {
+    for (const socket of sockets) socket.terminate();
+    server.close();
+  };
+  return { server, sockets, port: bound, url: `ws://127.0.0.1:${bound}`, stop };
+}
+
+/** webtorrent in this process, reachable by WebRTC alone. */
+export async function startWebTorrent() {
+  const { default: WebTorrent } = await import("webtorrent");
+  const off = { dht: false, lsd: false, natUpnp: false, natPmp: false, utp: false, utPex: false, webSeeds: false };
+  return new WebTorrent({ ...off, tracker: { rtcConfig: { iceServers: [] } } });
+}
+
+/** A program whose lines, of both outputs, can be waited for. */
+export class Child {
+  lines = [];
+
+  constructor([program, ...words], env = process.env) {
+    this.process = spawn(program, words, { env, stdio: ["ignore", "pipe", "pipe"] });
+    this.exit = once(this.process, "close").then(([code]) => code);
+    for (const output of [this.process.stdout, this.process.stderr]) {
+      createInterface(output).on("line", (line) => this.lines.push(line));
+    }
+  }
+
+  says(pattern) {
+    return until(
+      () => {
+        const found = this.lines.map((line) => line.match(pattern)).find(Boolean);
+        assert(found || this.process.exitCode === null, `it ended without ${pattern}:\n${this.lines.join("\n")}`);
+        return found;
+      },
+      () => `${pattern} in:\n${this.lines.join("\n")}`,
+    );
+  }
+
+  async succeeds() {
+    await until(
+      () => this.process.exitCode !== null,
+      () => `the end of:\n${this.lines.join("\n")}`,
+    );
+    assert.equal(await this.exit, 0, this.lines.join("\n"));
+  }
+
+  async stop(signal = "SIGKILL") {
+    this.process.kill(signal);
+    await this.exit;
+  }
+
+  /** The processor time of all its threads so far. */
+  get seconds() {
+    const fields = readFileSync(`/proc/${this.process.pid}/stat`, "utf8").split(") ")[1].split(" ");
+    return (Number(fields[11]) + Number(fields[12])) / 100;
+  }
+}
+
+export const shoal = (...words) => new Child([...JSON.parse(process.env.SHOAL_COMMAND), ...words]);
+
+/** coturn, with credentials from a shared secret. */
+export async function startRelay(secret) {
+  const flags = `-n --listening-ip=${HOST} --relay-ip=${HOST} --use-auth-secret --static-auth-secret=${secret} --realm=lab
+    --no-tls --no-dtls --no-cli --no-multicast-peers --log-file=stdout --pidfile=turn.pid --userdb=turn.db`;
+  const relay = new Child(["turnserver", ...flags.split(/\s+/)]);
+  await until(() => readFileSync("/proc/net/udp", "utf8").includes(":0D96 "), "coturn on port 3478");
+  return Object.assign(relay, { url: `turn:${HOST}:3478` });
+}
