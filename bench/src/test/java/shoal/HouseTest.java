@@ -288,7 +288,7 @@ class HouseTest {
                 "codec.wire");
         may("verticles.api", "verticles.api.http", "verticles.api.routing", "verticles.api.generation");
         may("verticles.api.page", "verticles.api.http", "verticles.api.routing", "verticles.bus", "verticles.config");
-        may("verticles.api.page", "codec.base", "codec.command", "codec.wire");
+        may("verticles.api.page", "codec.base", "codec.command", "codec.metainfo", "codec.wire");
         may("verticles.api", "verticles.api.page");
         for (String vendor : List.of("openai", "anthropic", "ollama", "llamacpp")) {
             String routes = "verticles.api." + vendor;

@@ -23,13 +23,12 @@ async function askForKey() {
 }
 
 /**
- * Yields the data of server-sent events. EventSource could send neither a body nor the key.
  * @param {string} path
- * @param {AbortSignal} signal
+ * @param {AbortSignal} [signal]
  * @param {object} [body]
- * @returns {AsyncGenerator<unknown>}
+ * @returns {Promise<Response>}
  */
-export async function* events(path, signal, body) {
+export async function ask(path, signal, body) {
   const response = await fetch(path, {
     method: body ? "POST" : "GET",
     headers: { "Content-Type": "application/json", ...(key && { Authorization: `Bearer ${key}` }) },
@@ -38,9 +37,22 @@ export async function* events(path, signal, body) {
   });
   if (response.status === 401) {
     await askForKey();
-    return yield* events(path, signal, body);
+    return ask(path, signal, body);
   }
-  if (!response.ok || !response.body) throw new Refusal((await response.json()).error);
+  if (!response.ok) throw new Refusal((await response.json()).error);
+  return response;
+}
+
+/**
+ * Yields the data of server-sent events. EventSource could send neither a body nor the key.
+ * @param {string} path
+ * @param {AbortSignal} signal
+ * @param {object} [body]
+ * @returns {AsyncGenerator<unknown>}
+ */
+export async function* events(path, signal, body) {
+  const response = await ask(path, signal, body);
+  if (!response.body) return;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

@@ -7,6 +7,7 @@ import { follow } from "./feed.js";
 import { sentence } from "./format.js";
 import { chosenModel, currentSettings, restoreSettings, showModels } from "./settings.js";
 import { showSwarm } from "./swarm.js";
+import { offerModel } from "./tab.js";
 
 const UNREACHABLE = {
   message: "The coordinator does not answer",
@@ -67,6 +68,7 @@ const reconnect = follow(
 function followChosenModel() {
   chat.showSendButton();
   const model = chosenModel();
+  offerModel(model);
   if (!model?.ready || model.id === followed) return;
   followed = model.id;
   reconnect();

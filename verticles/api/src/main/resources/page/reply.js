@@ -2,6 +2,7 @@
 
 import { events, Refusal } from "./api.js";
 import { counted, dotted, rounded, sentence } from "./format.js";
+import { generateByPeers } from "./tab.js";
 
 /**
  * @import { Message } from "./conversations.js"
@@ -27,35 +28,9 @@ export const chats = (model) => model.capabilities.includes("tools") || !model.m
  * @param {() => void} onGrowth
  */
 export async function write(history, reply, settings, signal, onGrowth) {
-  const { model, temperature } = settings;
-  const prompt = chats(model)
-    ? chatFields(history, reply, settings.system)
-    : { prompt: history.at(-1)?.content + reply.content };
-  const body = {
-    model: model.id,
-    ...prompt,
-    temperature,
-    max_tokens: 0,
-    stream: true,
-    stream_options: { include_usage: true },
-  };
-  /** @type {Run | undefined} */
-  let run;
   try {
-    for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body)) {
-      const {
-        choices: [choice],
-        shoal,
-        usage,
-      } = /** @type {Chunk} */ (event);
-      reply.content += choice?.delta?.content ?? choice?.text ?? "";
-      reply.thought = (reply.thought ?? "") + (choice?.delta?.reasoning_content ?? "");
-      if (choice?.finish_reason) reply.complete = true;
-      if (choice?.finish_reason === "length") reply.error = FULL;
-      run ??= shoal;
-      if (run && usage) reply.note = describe(run, usage.completion_tokens);
-      onGrowth();
-    }
+    await byPeers(history, reply, settings, signal, onGrowth);
+    if (!reply.complete) await byHttp(history, reply, settings, signal, onGrowth);
     if (!reply.complete) reply.error = BROKEN;
   } catch (failure) {
     if (signal.aborted) return;
@@ -65,6 +40,60 @@ export async function write(history, reply, settings, signal, onGrowth) {
 }
 
 /**
+ * Leaves the reply incomplete where the user has not asked for peers, or none finishes it.
+ * @type {typeof write}
+ */
+async function byPeers(history, reply, settings, signal, onGrowth) {
+  const { model, temperature } = settings;
+  const request = { modelId: model.id, ...promptFields(history, reply, settings), options: { temperature } };
+  for await (const { text, thought = "", reason, peer } of generateByPeers(request, signal)) {
+    reply.content += text;
+    reply.thought = (reply.thought ?? "") + thought;
+    // A peer bounds its answers, and HTTP goes on from there.
+    reply.complete = reason === "stop";
+    if (reply.complete) reply.note = dotted(`through ${peer?.label}`, `${rounded(peer?.latencyMs ?? 0)} ms away`);
+    onGrowth();
+  }
+}
+
+/** @type {typeof write} */
+async function byHttp(history, reply, settings, signal, onGrowth) {
+  const { model, temperature } = settings;
+  const body = {
+    model: model.id,
+    ...promptFields(history, reply, settings),
+    temperature,
+    max_tokens: 0,
+    stream: true,
+    stream_options: { include_usage: true },
+  };
+  /** @type {Run | undefined} */
+  let run;
+  for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body)) {
+    const {
+      choices: [choice],
+      shoal,
+      usage,
+    } = /** @type {Chunk} */ (event);
+    reply.content += choice?.delta?.content ?? choice?.text ?? "";
+    reply.thought = (reply.thought ?? "") + (choice?.delta?.reasoning_content ?? "");
+    if (choice?.finish_reason) reply.complete = true;
+    if (choice?.finish_reason === "length") reply.error = FULL;
+    run ??= shoal;
+    if (run && usage) reply.note = describe(run, usage.completion_tokens);
+    onGrowth();
+  }
+}
+
+/**
+ * @param {Message[]} history
+ * @param {Message} reply
+ * @param {Settings} settings
+ */
+const promptFields = (history, reply, { model, system }) =>
+  chats(model) ? chatFields(history, reply, system) : { prompt: history.at(-1)?.content + reply.content };
+
+/**
  * @param {Message[]} history
  * @param {Message} reply
  * @param {string} system
@@ -72,7 +101,7 @@ export async function write(history, reply, settings, signal, onGrowth) {
 function chatFields(history, reply, system) {
   // A question without an answer is left out: it may be the one that was too long.
   const answered = history.filter((message, i) => message.content && history[i + 1]?.content !== "");
-  /** @type {object[]} */
+  /** @type {{role: string, content: string, reasoning_content?: string}[]} */
   const messages = answered.map(({ role, content }) => ({ role, content }));
   if (system) messages.unshift({ role: "system", content: system });
   const begun = Boolean(reply.content || reply.thought);

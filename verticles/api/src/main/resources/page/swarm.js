@@ -13,7 +13,7 @@ const SOURCES = { rendezvous: "rendezvous", peers: "peers", http: "web", local: 
 const hues = new Map();
 
 const panel = byId("swarm", HTMLElement);
-panel.tabIndex = 0; // It holds no control, and must still scroll by keyboard.
+panel.tabIndex = 0; // It may hold no control, and must still scroll by keyboard.
 
 /** @param {string} id */
 const hue = (id) => hues.get(id) ?? "none";

@@ -27,6 +27,7 @@ import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.page.PageFiles;
+import shoal.verticles.api.page.PeerRoute;
 import shoal.verticles.api.page.SwarmFeed;
 import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.Doors;
@@ -47,6 +48,7 @@ public final class ApiVerticle extends VerticleBase {
     private final Profile.Api settings;
     private final @Nullable String key;
     private final Duration keepAlive;
+    private final PeerRoute peerRoute;
     private boolean isGateway;
     private int port;
 
@@ -62,6 +64,7 @@ public final class ApiVerticle extends VerticleBase {
         this.settings = profile.api();
         this.key = key;
         this.keepAlive = keepAlive;
+        peerRoute = new PeerRoute(bus, profile);
     }
 
     /** A server for a process without a coordinator. It forwards every request to one. */
@@ -108,7 +111,7 @@ public final class ApiVerticle extends VerticleBase {
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
-        PageFiles.mount(router);
+        new PageFiles(peerRoute.sources()).mount(router);
         router.route().handler(access::checkKey);
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
@@ -125,6 +128,7 @@ public final class ApiVerticle extends VerticleBase {
         }
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
+        peerRoute.mount(router);
         router.route().handler(unknown(router));
 
         router.route("/v1/messages*").failureHandler(new Failures(AnthropicRoutes::error, metrics));

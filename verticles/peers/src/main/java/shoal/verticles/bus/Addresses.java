@@ -145,6 +145,9 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.AskWork, Local.Work> WORK = new Ask<>("local.work");
 
+    /** Whoever runs a coordinator beside a seeder answers with the hybrid torrent of the model of this name. */
+    public static final Ask<String, TorrentLink> MODEL_LINK = new Ask<>("local.model-link");
+
     /** Each verticle publishes the milestones that it reaches. */
     public static final Topic<Local.Reached> MILESTONE = new Topic<>("local.milestone");
 

@@ -7,6 +7,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import shoal.verticles.api.http.ApiException;
@@ -20,21 +21,30 @@ public final class PageFiles {
     private static final String POLICY =
             "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    private PageFiles() {}
+    private final String policy;
 
-    public static void mount(Router router) {
+    /** @param peerSources the trackers and web seeds that the page may reach as a peer, as sources of a security policy */
+    public PageFiles(List<String> peerSources) {
+        policy = peerSources.isEmpty() ? POLICY : POLICY + "; connect-src 'self' " + String.join(" ", peerSources);
+    }
+
+    public void mount(Router router) {
         router.get("/").method(HttpMethod.HEAD).handler(request -> send(request, "index.html"));
         router.getWithRegex("/page/(?<name>[a-z]+\\.(?:css|js|svg))")
                 .handler(request -> send(request, request.pathParam("name")));
+        router.getWithRegex("/page/(?<name>peer/[a-z-]+\\.js)").handler(request -> {
+            request.response().putHeader("Access-Control-Allow-Origin", "*"); // Any page may import the module.
+            send(request, request.pathParam("name"));
+        });
     }
 
-    private static void send(RoutingContext request, String name) {
+    private void send(RoutingContext request, String name) {
         request.vertx()
                 .executeBlocking(() -> read(name.equals("marked.js") ? marked() : "/page/" + name), false)
                 .onFailure(request::fail)
                 .onSuccess(bytes -> request.response()
                         .putHeader("Content-Type", TYPES.get(name.substring(name.indexOf('.') + 1)) + "; charset=utf-8")
-                        .putHeader("Content-Security-Policy", POLICY)
+                        .putHeader("Content-Security-Policy", policy)
                         .putHeader("X-Content-Type-Options", "nosniff")
                         .putHeader("Cache-Control", "no-cache")
                         .end(Buffer.buffer(bytes)));

@@ -82,7 +82,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
         }
         noteRelays(sdp);
         // libdatachannel copies the unknown lines of an offer to its answer.
-if (MARK.matcher(sdp).find() && !sdp.contains(mark())) {
+        if (MARK.matcher(sdp).find() && !sdp.contains(mark())) {
             control = new ControlChannel(connection, swarm, tabs, this::close);
         }
         return Future.succeededFuture();
@@ -90,9 +90,12 @@ if (MARK.matcher(sdp).find() && !sdp.contains(mark())) {
 
     private String marked(String sdp) {
         noteRelays(sdp);
-        return sdp + mark() + "\r\n"; }
+        return sdp + mark() + "\r\n";
+    }
 
-private String mark() { return "a=x-shoal:1 " + swarm.infoHash().toHex() + " " + swarm.peerId().toHex(); }
+    private String mark() {
+        return "a=x-shoal:1 " + swarm.infoHash().toHex() + " " + swarm.peerId().toHex();
+    }
 
     private void noteRelays(String sdp) {
         mayBeRelayed |= sdp.contains(" typ relay");

@@ -1,0 +1,192 @@
+// This tab as a peer of the model's swarm. The module shoal-peer is loaded when the user joins.
+
+import { ask } from "./api.js";
+import { byId, element, update } from "./dom.js";
+import { bytes, modelName } from "./format.js";
+import { load, save } from "./storage.js";
+import { TabView } from "./tabview.js";
+
+/**
+ * @import { Model } from "./feed.js"
+ * @import { GenerationRequest, P2PSwarm, Token } from "./peer/index.js"
+ *
+ * @typedef {object} Invitation What /v1/shoal/peer answers.
+ * @property {?string} problem
+ * @property {string} magnet
+ * @property {string[]} trackers
+ * @property {string[]} web_seeds
+ * @property {RTCIceServer[]} ice_servers
+ * @property {number} ice_seconds
+ * @property {RTCIceTransportPolicy} ice_transport_policy
+ * @property {number} relay_bytes
+ * @property {number} relay_bytes_per_peer
+ */
+
+const DRAW_MILLIS = 250;
+const HTTP_PING_MILLIS = 5000;
+
+const card = byId("tab", HTMLElement);
+const offer = byId("tab-offer", HTMLElement);
+const notes = byId("tab-notes", HTMLElement);
+const actions = byId("tab-actions", HTMLElement);
+const usePeer = byId("use-peer", HTMLInputElement);
+
+/** @type {Model | undefined} */
+let chosen;
+/** @type {{swarm: P2PSwarm, timers: number[], fetching?: AbortController} | undefined} */
+let joined;
+let isJoining = false;
+/** A reload joins again, and goes on with what is stored. */
+let rejoins = load("peer", "sessionStorage");
+
+const ACTIONS = { "Join as a peer": join, Pause: pause, Resume: fetchAll, Leave: leave, "Delete the copy": deleteCopy };
+
+actions.addEventListener("click", ({ target }) => {
+  if (target instanceof HTMLButtonElement) ACTIONS[/** @type {keyof typeof ACTIONS} */ (target.value)]();
+});
+
+/** @param {Model | undefined} model the one that the user has chosen */
+export function offerModel(model) {
+  chosen = model;
+  if (model && model.id === rejoins) join();
+  show();
+}
+
+/**
+ * Yields nothing unless the user has chosen to use peers, and ends early where they fail.
+ * @param {GenerationRequest} request
+ * @param {AbortSignal} signal
+ * @returns {AsyncGenerator<Token>}
+ */
+export async function* generateByPeers(request, signal) {
+  if (joined && usePeer.checked) yield* joined.swarm.generate(request, { signal, fallback: async function* () {} });
+}
+
+function show() {
+  card.hidden = !chosen && !joined;
+  offer.hidden = Boolean(joined);
+  byId("tab-joined", HTMLElement).hidden = !joined;
+  if (chosen) {
+    const size = chosen.meta ? ` (${bytes(chosen.meta.size)})` : "";
+    offer.textContent = `Keep a copy of ${modelName(chosen.id)}${size} in this browser, and hand it on to other tabs and nodes. Peers see this device's address.`;
+  }
+  const stats = joined?.swarm.getStats();
+  /** @type {(keyof typeof ACTIONS | false)[]} */
+  const names = stats
+    ? [!(stats.size && stats.bytes === stats.size) && (joined?.fetching ? "Pause" : "Resume"), "Leave"]
+    : ["Join as a peer", load("copy") !== null && "Delete the copy"];
+  // A button that is replaced would lose the focus, so its text changes instead.
+  const shown = names.filter((name) => name !== false);
+  for (const [i, name] of shown.entries()) {
+    const button = actions.children[i] ?? actions.appendChild(element("button", { type: "button" }));
+    if (button.textContent !== name) Object.assign(button, { value: name, textContent: name });
+  }
+  actions.children[shown.length]?.remove();
+}
+
+/** @param {unknown} trouble a sentence, an error, or nothing */
+function note(trouble) {
+  const text = trouble instanceof Error ? trouble.message : trouble;
+  update(notes, text ? [element("small", {}, String(text))] : []);
+}
+
+/**
+ * @param {string} model
+ * @returns {Promise<Invitation>}
+ */
+async function invitationTo(model) {
+  const invitation = await (await ask(`v1/shoal/peer?${new URLSearchParams({ model })}`)).json();
+  if (invitation.problem) throw new Error(invitation.problem);
+  return invitation;
+}
+
+/**
+ * TURN credentials are renewed halfway through their life. The old ones serve while the coordinator is away.
+ * @param {string} model
+ * @param {Invitation} first
+ */
+function iceServers(model, first) {
+  let latest = Promise.resolve(first);
+  let askedAt = Date.now();
+  return async () => {
+    if (first.ice_servers.length && Date.now() - askedAt > 500 * first.ice_seconds) {
+      const older = latest;
+      askedAt = Date.now();
+      latest = invitationTo(model).catch(() => older);
+    }
+    return (await latest).ice_servers;
+  };
+}
+
+async function join() {
+  const model = chosen?.id;
+  if (!model || joined || isJoining) return;
+  isJoining = true;
+  rejoins = null;
+  note("");
+  try {
+    const [{ P2PSwarm }, invitation] = await Promise.all([import("./peer/index.js"), invitationTo(model)]);
+    const swarm = new P2PSwarm(invitation.magnet, {
+      trackers: invitation.trackers,
+      webSeeds: invitation.web_seeds,
+      iceServers: iceServers(model, invitation),
+      iceTransportPolicy: invitation.ice_transport_policy,
+      relayBytes: invitation.relay_bytes,
+      relayBytesPerPeer: invitation.relay_bytes_per_peer,
+      remoteGeneration: true, // The checkbox decides whether it is used.
+    });
+    const view = new TabView(swarm, model);
+    await swarm.on("warning", note).on("done", show).join();
+    const timers = [
+      window.setInterval(() => view.draw(), DRAW_MILLIS),
+      window.setInterval(() => view.timeHttp(), HTTP_PING_MILLIS),
+    ];
+    joined = { swarm, timers };
+    save("peer", model, "sessionStorage");
+    save("copy", "");
+    fetchAll();
+    view.timeHttp();
+    view.draw();
+    card.scrollIntoView({ block: "nearest" });
+  } catch (failure) {
+    note(failure);
+  } finally {
+    isJoining = false;
+  }
+}
+
+function fetchAll() {
+  if (!joined) return;
+  const fetching = new AbortController();
+  joined.fetching = fetching;
+  joined.swarm.downloadAll(undefined, fetching).catch((failure) => {
+    if (fetching.signal.aborted) return;
+    note(failure);
+    pause();
+  });
+  show();
+}
+
+function pause() {
+  joined?.fetching?.abort();
+  if (joined) joined.fetching = undefined;
+  show();
+}
+
+async function leave() {
+  pause();
+  const left = joined;
+  joined = undefined;
+  usePeer.checked = false;
+  for (const timer of left?.timers ?? []) clearInterval(timer);
+  save("peer", null, "sessionStorage");
+  await left?.swarm.leave();
+  note("");
+  show();
+}
+
+async function deleteCopy() {
+  await (await import("./peer/index.js")).clearStorage().catch(note);
+  save("copy", null);
+  show();
+}
