@@ -10,7 +10,6 @@ import { reasonOf, SwarmError } from "./errors.js";
  * @typedef {object} Link Hashes are lower-case hex.
  * @property {string} [v1]
  * @property {string} [v2]
- * @property {string} [root] the file's pieces root, from Shoal's x.root
  * @property {string[]} trackers
  * @property {string[]} webSeeds
  * @property {Bytes} [info]
@@ -43,7 +42,7 @@ export function parseMagnet(text) {
   if (!v1 && !v2) {
     throw new SwarmError("malformed", "The magnet link has no valid xt=urn:btih: or xt=urn:btmh:. Copy all of it.");
   }
-  return { v1, v2, root: first("x.root", /^([\da-f]{64})$/), trackers: all("tr"), webSeeds: all("ws") };
+  return { v1, v2, trackers: all("tr"), webSeeds: all("ws") };
 }
 
 /** @param {string} text */

@@ -42,11 +42,10 @@ export class Torrent {
    * @param {Link} link
    * @throws if it is not the torrent that the link names
    */
-  static async of(info, { v1, v2, root }) {
+  static async of(info, { v1, v2 }) {
     const hashes = { v1: toHex(await digest("SHA-1", info)), v2: toHex(await digest("SHA-256", info)) };
     if ((v1 && v1 !== hashes.v1) || (v2 && v2 !== hashes.v2)) throw new Error("it does not match the info-hash");
     const torrent = new Torrent(info, hashes);
-    if (root && torrent.root && root !== toHex(torrent.root)) throw new Error("it does not match the link's x.root");
     if (torrent.root && torrent.count === 1) torrent.#tree = [torrent.root];
     return torrent;
   }

@@ -17,7 +17,7 @@ export const MIB = 2 ** 20;
 export const HOST = "10.88.0.1";
 export const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 
-const PATIENCE_MS = 25_000;
+const PATIENCE_MS = 120_000;
 const TYPES = { ".js": "text/javascript", ".html": "text/html", ".json": "application/json" };
 const ownAddresses = Object.values(networkInterfaces()).flatMap((all) => all.filter(({ family }) => family === "IPv4"));
 assert(
@@ -222,4 +222,49 @@ export async function startRelay(secret) {
   const relay = new Child(["turnserver", ...flags.split(/\s+/)]);
   await until(() => readFileSync("/proc/net/udp", "utf8").includes(":0D96 "), "coturn on port 3478");
   return Object.assign(relay, { url: `turn:${HOST}:3478` });
+}
+
+/** Shoal as the tracker of a file, and its first seeder. */
+export async function startSeeder(name, ...options) {
+  const { url } = await startTracker();
+  const node = shoal("seed", name, "--public", "--no-dht", `--tracker=${url}`, "--port=0", ...options);
+  const [magnet] = await node.says(/magnet:\S+/);
+  return Object.assign(node, { magnet, tracker: url });
+}
+
+/** The link without its trackers, web seeds and peers. */
+export const bare = (magnet) => magnet.replace(/&(tr|ws|x\.pe)=[^&]*/g, "");
+
+export const fetchTo = (folder, link, ...options) =>
+  shoal("fetch", link, `--out=${folder}`, "--public", "--no-dht", ...options);
+
+/** Lets a function change or drop (by returning nothing) each message that a tab sends on a channel. */
+export const tamper = (tab, change) =>
+  tab.run(`{
+    const send = RTCDataChannel.prototype.send;
+    RTCDataChannel.prototype.send = function (data) {
+      const changed = (${change})(data, this.label);
+      if (changed) send.call(this, changed);
+    };
+  }`);
+
+/** For tamper: flips the last bit of every long message. */
+export function corrupt(data) {
+  if (!(data.byteLength > 10_000)) return data;
+  const copy = new Uint8Array(data);
+  copy[copy.length - 1] ^= 1;
+  return copy;
+}
+
+/** Opens a tab in which webtorrent takes a link's file and goes on seeding it; returns the tab and the file's hash. */
+export async function takeWithWebTorrent(browser, site, magnet, announce) {
+  const tab = await Tab.open(browser, site);
+  await tab.run(
+    async ([magnet, announce]) => {
+      window.torrent = (await startWebTorrent()).add(magnet, { announce });
+    },
+    [magnet, announce],
+  );
+  await until(() => tab.run(() => torrent.done));
+  return { tab, hash: await tab.run(async () => hashOf(await torrent.files[0].arrayBuffer())) };
 }

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { after, afterEach, beforeEach, test } from "node:test";
 import * as lab from "./lab.js";
-import { HOST, MIB, makeFile, sha256, Tab, until } from "./lab.js";
+import { corrupt, HOST, MIB, makeFile, sha256, Tab, tamper, until } from "./lab.js";
 
 const PIECE = 65_536;
 const site = await lab.startSite();
@@ -32,24 +32,6 @@ async function describe(path, name) {
 const open = () => Tab.open(browser, site);
 const seeder = async (options, what = source) => (await open()).seed(what, file, { trackers, ...options });
 const taker = async (options, what = magnet) => (await open()).join(what, { trackers, quotaBytes: 0, ...options });
-
-/** Lets a function change or drop (by returning nothing) each message that a tab sends on a channel. */
-const tamper = (tab, change) =>
-  tab.run(`{
-    const send = RTCDataChannel.prototype.send;
-    RTCDataChannel.prototype.send = function (data) {
-      const changed = (${change})(data, this.label);
-      if (changed) send.call(this, changed);
-    };
-  }`);
-
-/** Flips the last bit of every long message. */
-function corrupt(data) {
-  if (!(data.byteLength > 10_000)) return data;
-  const copy = new Uint8Array(data);
-  copy[copy.length - 1] ^= 1;
-  return copy;
-}
 
 beforeEach(async () => {
   tracker = await lab.startTracker();
@@ -89,15 +71,7 @@ test("a tab takes a magnet link's file from a tab, and hands it on", async () =>
 
 test("webtorrent in Chromium takes from a tab and gives to one", async () => {
   const first = await seeder();
-  const foreign = await open();
-  const hash = await foreign.run(
-    async ([magnet, announce]) => {
-      const torrent = (await startWebTorrent()).add(magnet, { announce });
-      await new Promise((resolve) => torrent.on("done", resolve));
-      return hashOf(await torrent.files[0].arrayBuffer());
-    },
-    [magnet, trackers],
-  );
+  const { hash } = await lab.takeWithWebTorrent(browser, site, magnet, trackers);
   assert.equal(hash, file.hash);
   await first.page.close();
   assert.equal((await (await taker()).finish(file)).bySource.webtorrent, file.size);

@@ -208,6 +208,7 @@ class HouseTest {
         may("verticles.torrent", "verticles.torrent.spi", "verticles.torrent.tcp", "verticles.hub");
         may("verticles.torrent", "codec.bittorrent", "codec.metainfo", "codec.swarm");
         may("verticles.cli", "verticles.torrent");
+        may("verticles.torrent", "verticles.torrent.webrtc");
         may(
                 "verticles.torrent.webrtc",
                 "verticles.torrent.spi",
@@ -332,6 +333,7 @@ class HouseTest {
                 "verticles.peer",
                 "verticles.quic");
         may("verticles.cli.swarm", "verticles.lan");
+        may("verticles.swarm", "codec.metainfo");
         may("verticles.cli.files", "verticles.tracker");
         may(
                 "verticles.swarm",

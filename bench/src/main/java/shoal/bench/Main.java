@@ -12,6 +12,7 @@ import shoal.bench.micro.MatMulCommand;
 import shoal.bench.nat.NatCommand;
 import shoal.bench.precision.PrecisionCommand;
 import shoal.bench.race.BandwidthCommand;
+import shoal.bench.race.BrowserCommand;
 import shoal.bench.race.EngineCommand;
 import shoal.bench.race.TransferCommand;
 import shoal.bench.scale.DhtCommand;
@@ -28,6 +29,7 @@ import shoal.verticles.config.Home;
         subcommands = {
             EngineCommand.class,
             TransferCommand.class,
+            BrowserCommand.class,
             BandwidthCommand.class,
             GpuCommand.class,
             HashCommand.class,

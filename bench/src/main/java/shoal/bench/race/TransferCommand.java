@@ -442,7 +442,7 @@ public final class TransferCommand extends BenchCommand {
         }
     }
 
-    private static void delete(Path directory) throws IOException {
+    static void delete(Path directory) throws IOException {
         if (!Files.exists(directory)) {
             return;
         }

@@ -85,7 +85,8 @@ record RoleVerticles(
             all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
         }
         if (profile.torrent().isPublic()) {
-            all.add(new TorrentVerticle(files, bus, profile, List.of()));
+            all.add(new TorrentVerticle(files, bus, profile, List.of())
+                    .generatingWith(new SwarmGenerator(quic, bus, profile)));
         }
         if (stages != null) {
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));

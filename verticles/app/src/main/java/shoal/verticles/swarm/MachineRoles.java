@@ -32,6 +32,7 @@ final class MachineRoles implements AutoCloseable {
     private final LocalSwarm swarm;
     private final Map<RoleProcess, Role> running = new LinkedHashMap<>();
     private final Map<String, RoleProcess> coordinators = new LinkedHashMap<>();
+    private final ModelLinks links = new ModelLinks();
     private final Semaphore changes = new Semaphore(0);
     private volatile Consumer<String> pipelineListener = _ -> {};
 
@@ -49,7 +50,7 @@ final class MachineRoles implements AutoCloseable {
     }
 
     RoleProcess startRendezvous(int port, Consumer<ProfileReader> keys) throws IOException, InterruptedException {
-        return start(Role.RENDEZVOUS, "rendezvous", port, keys, _ -> {});
+        return start(Role.RENDEZVOUS, "rendezvous", port, keys, links::learnFrom);
     }
 
     /** @param listener gets the node's bus before anybody can give it work */
@@ -72,6 +73,7 @@ final class MachineRoles implements AutoCloseable {
     }
 
     private void follow(CommandBus coordinator) {
+        links.tell(coordinator);
         coordinator.listen(Addresses.SWARM_READY, _ -> pipelineListener.accept(""));
         coordinator.listen(Addresses.WAITING, news -> {
             if (!news.reason().isEmpty()) {

@@ -24,6 +24,8 @@ import shoal.verticles.torrent.spi.Dialer;
 import shoal.verticles.torrent.spi.Discovery;
 import shoal.verticles.torrent.spi.Swarm;
 import shoal.verticles.torrent.tcp.TcpTransport;
+import shoal.verticles.torrent.webrtc.TabGenerator;
+import shoal.verticles.torrent.webrtc.WebRtcDiscovery;
 
 /** The transports of one process, its ways to find peers, and the budget of connections that its swarms share. */
 final class TorrentNetwork {
@@ -44,12 +46,13 @@ final class TorrentNetwork {
     private int dialling;
     private int port;
 
-    TorrentNetwork(Vertx vertx, Profile profile, List<URI> ownTrackers) {
+    TorrentNetwork(Vertx vertx, Profile profile, List<URI> ownTrackers, @Nullable TabGenerator generator) {
         this.vertx = vertx;
         this.profile = profile;
         this.ownTrackers = ownTrackers;
         tcp = new TcpTransport(vertx);
         dialers.add(tcp);
+        discoveries.add(new WebRtcDiscovery(vertx, profile, generator));
     }
 
     private static Hash160 newPeerId() {

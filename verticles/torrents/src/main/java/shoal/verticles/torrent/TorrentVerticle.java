@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash160;
@@ -30,6 +31,7 @@ import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.spi.ByteStream;
+import shoal.verticles.torrent.webrtc.TabGenerator;
 
 /**
  * Makes torrent clients and tabs peers of this process. It answers {@link Addresses#OPEN_TORRENT}, and lends the peers of each open
@@ -57,6 +59,7 @@ public final class TorrentVerticle extends VerticleBase {
     @SuppressWarnings("NullAway.Init")
     private HeldFiles files;
 
+    private @Nullable TabGenerator generator;
     private volatile int port;
     private volatile long sentBytes;
 
@@ -80,9 +83,15 @@ public final class TorrentVerticle extends VerticleBase {
         profile.torrent().trackerAddresses(); // A wrong address is refused before anything starts.
     }
 
+    /** Lets it generate for tabs, if the profile has webrtc.generate. Call it before the verticle is deployed. */
+    public TorrentVerticle generatingWith(TabGenerator swarm) {
+        generator = swarm;
+        return this;
+    }
+
     @Override
     public Future<?> start() {
-        network = new TorrentNetwork(vertx, profile, ownTrackers);
+        network = new TorrentNetwork(vertx, profile, ownTrackers, generator);
         files = new HeldFiles(vertx, store, bus, profile.upload());
         return network.start(this::called).compose(_ -> {
             port = network.port();

@@ -117,7 +117,7 @@ public final class PeerRoute {
         var bare = new TorrentLink(
                 link.v1Hash(),
                 link.v2Hash(),
-                link.root(),
+                link.shoalHash(),
                 link.name(),
                 link.length(),
                 "",

@@ -1,0 +1,159 @@
+package shoal.bench.race;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import shoal.bench.report.BenchCommand;
+import shoal.bench.report.FatJar;
+import shoal.bench.report.Machine;
+import shoal.bench.report.Report;
+import shoal.verticles.cli.Relaunch;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Runs verticles/browser/test/bench.js, which moves one file into tabs of Chromium, and sums its transfers up. */
+@Command(
+        name = "browser",
+        description =
+                "A file from a node to a tab and from tab to tab, beside webtorrent. It needs Linux, Chromium and Node 22.")
+public final class BrowserCommand extends BenchCommand {
+    private static final double AIM = 1.5;
+    private static final double FIRST_BYTE_SECONDS = 2;
+    private static final double MIB = 1 << 20;
+    private static final int MAX_MIB = 1024;
+
+    @Option(names = "--mib", paramLabel = "N", description = "The file's size. Default: ${DEFAULT-VALUE}.")
+    private int mib = 128;
+
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Transfers of each side after one to warm up. Default: ${DEFAULT-VALUE}.")
+    private int rounds = 5;
+
+    @Option(names = "--node", paramLabel = "PROGRAM", description = "Node 22 or later. Default: ${DEFAULT-VALUE}.")
+    private String node = "node";
+
+    @Override
+    protected Report measure() throws IOException, InterruptedException {
+        if (mib < 4 || mib > MAX_MIB || rounds < 1) {
+            throw new IllegalArgumentException("--mib must be 4.." + MAX_MIB + ", and --rounds at least 1.");
+        }
+        var report =
+                new Report("browser", Machine.described()).setting("MiB", mib).setting("rounds", rounds);
+        Path folder = Files.createTempDirectory("shoal-bench-browser");
+        List<JsonNode> transfers;
+        try {
+            transfers = run(folder);
+        } finally {
+            TransferCommand.delete(folder);
+        }
+        for (String race : List.of("node to tab", "tab to tab")) {
+            List<JsonNode> ours = side(transfers, race, "shoal-peer");
+            List<JsonNode> theirs = side(transfers, race, "webtorrent");
+            Stream.of(ours, theirs).forEach(side -> row(report, race, side));
+            report.ratio(
+                    race + ", rate: Shoal over webtorrent", median(ours, this::rate) / median(theirs, this::rate), AIM);
+            report.ratio(
+                    race + ", first verified byte: 2 s over Shoal's time",
+                    FIRST_BYTE_SECONDS
+                            * 1000
+                            / median(ours, each -> each.path("firstMs").asDouble()),
+                    1);
+        }
+        return report.note(
+                "Figures are medians. A rate counts from the first verified piece to the last; times count from when the page begins to load.");
+    }
+
+    private List<JsonNode> run(Path folder) throws IOException, InterruptedException {
+        Path sources = Path.of(System.getProperty("shoal.home", "."), "verticles/browser/test")
+                .toAbsolutePath();
+        if (!Files.isDirectory(sources.resolve("node_modules"))) {
+            throw new IOException("webtorrent is not installed. Run npm install in " + sources + ".");
+        }
+        var shoal = new ArrayList<>(
+                List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString()));
+        shoal.addAll(Relaunch.FLAGS);
+        shoal.addAll(List.of(
+                "-cp",
+                FatJar.onClassPath().map(Path::toString).orElse(System.getProperty("java.class.path")),
+                Relaunch.class.getName()));
+        var builder = new ProcessBuilder(
+                        sources.resolve("offline.sh").toString(),
+                        node,
+                        sources.resolve("bench.js").toString(),
+                        String.valueOf(mib),
+                        String.valueOf(rounds))
+                .directory(folder.toFile())
+                .redirectError(ProcessBuilder.Redirect.INHERIT);
+        builder.environment().put("SHOAL_COMMAND", JsonMapper.shared().writeValueAsString(shoal));
+        Process process = builder.start();
+        var transfers = new ArrayList<JsonNode>();
+        try (BufferedReader lines = process.inputReader()) {
+            lines.lines().map(JsonMapper.shared()::readTree).forEach(each -> {
+                progress(String.format(
+                        Locale.ROOT,
+                        "%s, round %d, %s: %.1f MiB/s",
+                        each.path("race").asString(),
+                        each.path("round").asInt(),
+                        each.path("taker").asString(),
+                        rate(each)));
+                transfers.add(each);
+            });
+            if (process.waitFor() != 0) {
+                throw new IOException(
+                        "the transfers failed, as told above. Name Node 22 with --node, and Chromium with SHOAL_CHROMIUM.");
+            }
+        } finally {
+            process.destroyForcibly();
+        }
+        return transfers;
+    }
+
+    private static List<JsonNode> side(List<JsonNode> transfers, String race, String taker) {
+        return transfers.stream()
+                .filter(each -> each.path("round").asInt() > 0
+                        && each.path("race").asString().equals(race)
+                        && each.path("taker").asString().equals(taker))
+                .toList();
+    }
+
+    private void row(Report report, String race, List<JsonNode> side) {
+        JsonNode any = side.getFirst();
+        var cells = new ArrayList<Object>(List.of(
+                "race",
+                race,
+                "seeder",
+                any.path("seeder").asString(),
+                "taker",
+                any.path("taker").asString()));
+        cells.addAll(List.of("MiB/s", median(side, this::rate)));
+        cells.addAll(List.of(
+                "first byte s", median(side, each -> each.path("firstMs").asDouble() / 1000)));
+        cells.addAll(List.of("whole s", median(side, each -> each.path("doneMs").asDouble() / 1000)));
+        if (any.has("seederSeconds")) {
+            cells.addAll(List.of(
+                    "seeder CPU s/GiB",
+                    median(side, each -> each.path("seederSeconds").asDouble() * 1024 / mib)));
+        }
+        report.row(cells.toArray());
+    }
+
+    private double rate(JsonNode transfer) {
+        double seconds =
+                (transfer.path("doneMs").asDouble() - transfer.path("firstMs").asDouble()) / 1000;
+        return (mib - transfer.path("firstBytes").asDouble() / MIB) / seconds;
+    }
+
+    private static double median(List<JsonNode> side, ToDoubleFunction<JsonNode> figure) {
+        return EngineRace.median(side.stream().map(figure::applyAsDouble).toList());
+    }
+}

@@ -1,0 +1,66 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.cli.files.Models;
+
+/** Runs the scripts in verticles/browser/test: tabs in Chromium with Shoal's processes and unmodified clients, without a way out. */
+final class BrowserIT {
+    @TempDir
+    Path directory;
+
+    @Test
+    void twoTabsAndANodeFinishOneFileTogether() throws Exception {
+        run("together.test.js");
+    }
+
+    @Test
+    @Tag("slow")
+    void tabsTradeWithWebTorrentFeedDopplerAndOutliveFaults() throws Exception {
+        requireCoturn();
+        run("tabs.test.js");
+    }
+
+    @Test
+    @Tag("slow")
+    void nodesTradeWithWebTorrentUseARelayAndOutliveFaults() throws Exception {
+        requireCoturn();
+        run("nodes.test.js");
+    }
+
+    @Test
+    @Tag("slow")
+    void thePageJoinsAndAsksTheFastestPeer() throws Exception {
+        requireCoturn();
+        PublishedModels.requireSmol();
+        run("page.test.js", Models.resolve(PublishedModels.SMOL).toString());
+    }
+
+    private static void requireCoturn() {
+        assumeTrue(Files.isExecutable(Path.of("/usr/bin/turnserver")), "coturn is not installed");
+    }
+
+    private void run(String script, String... arguments) throws Exception {
+        Path chromium = BrowserPrograms.chromium();
+        var command = new ArrayList<>(BrowserPrograms.offline(
+                BrowserPrograms.node(),
+                "--test-reporter=tap",
+                "--test-force-exit",
+                BrowserPrograms.SOURCES.resolve(script).toString()));
+        command.addAll(List.of(arguments));
+        List<String> up = Program.command("up");
+        String shoal = Program.JSON.writeValueAsString(up.subList(0, up.size() - 1));
+        String report = ClientPrograms.run(
+                directory, directory, Map.of("SHOAL_COMMAND", shoal, "SHOAL_CHROMIUM", chromium.toString()), command);
+        assertTrue(report.contains("\n# fail 0\n") && !report.contains("\n# pass 0\n"), report);
+    }
+}

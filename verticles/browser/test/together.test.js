@@ -1,0 +1,52 @@
+// Tabs and webtorrent with Shoal's processes, on the main path. BrowserIT runs this in every test pass.
+
+import assert from "node:assert/strict";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { after, test } from "node:test";
+import * as lab from "./lab.js";
+import { MIB, makeFile, sha256, Tab } from "./lab.js";
+
+const file = makeFile("model.bin", 4 * MIB + 12_345);
+// The seeder is slow, so that the tabs have reason to trade.
+const [node, site, browser] = await Promise.all([
+  lab.startSeeder(file.name, `--set=upload.bytesPerSecond=${MIB}`),
+  lab.startSite(),
+  lab.startBrowser(),
+]);
+const tabs = [];
+
+after(async () => {
+  await browser.close();
+  assert.deepEqual(Tab.errors, []);
+});
+
+test("two tabs and a node finish one file together", async () => {
+  for (const _ of [0, 1]) tabs.push(await (await Tab.open(browser, site)).join(node.magnet));
+  for (const tab of tabs) await tab.until(({ peers }) => peers.toSorted().join() === "node,tab");
+  for (const { bySource, verifiedBy, said } of await Promise.all(tabs.map((tab) => tab.finish(file)))) {
+    assert(bySource.node > 0 && bySource.tab > 0, JSON.stringify(bySource));
+    assert.equal(bySource.node + bySource.tab, file.size);
+    assert.deepEqual(verifiedBy, { sha256: 65 });
+    assert.deepEqual(said, []);
+  }
+});
+
+test("the page in docs/BROWSER.md has twenty lines, and joins the swarm", async () => {
+  const [, html] = readFileSync(`${lab.REPOSITORY}/docs/BROWSER.md`, "utf8").match(/```html\n(.*?)\n```/s);
+  assert.equal(html.split("\n").length, 20);
+  writeFileSync("join.html", html);
+  symlinkSync(`${lab.REPOSITORY}/verticles/browser/peer`, "peer");
+  const { page } = await Tab.open(browser, `${site}/files/join.html#${node.magnet}`);
+  await page.getByText(`model.bin is here: ${file.size} bytes`).waitFor();
+  await page.close();
+});
+
+test("a node takes the file from the tabs when its seeder is gone", async () => {
+  const tracker = await lab.startTracker();
+  await node.stop();
+  await tabs[0].run(() => swarm.leave());
+  await tabs[0].join(lab.bare(node.magnet), { trackers: [tracker.url] });
+  assert.equal((await tabs[0].finish(file)).bySource.local, file.size);
+  await lab.fetchTo("taken", `${lab.bare(node.magnet)}&tr=${tracker.url}`).succeeds();
+  assert.equal(sha256(readFileSync("taken/model.bin")), file.hash);
+});
