@@ -216,6 +216,8 @@ class HouseTest {
                 "verticles.driver",
                 "verticles.web");
         may("verticles.torrent.webrtc", "bridge.library", "codec.base", "codec.metainfo", "codec.tracker");
+        may("verticles.torrent", "verticles.torrent.announce", "verticles.torrent.mainline");
+        may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.torrent.udp", "codec.base");
         may("verticles.torrent.utp", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
@@ -333,8 +335,8 @@ class HouseTest {
                 "verticles.peer",
                 "verticles.quic");
         may("verticles.cli.swarm", "verticles.lan");
+        may("verticles.launcher", "verticles.tracker", "verticles.client");
         may("verticles.swarm", "codec.metainfo");
-        may("verticles.cli.files", "verticles.tracker");
         may(
                 "verticles.swarm",
                 "verticles.lan",

@@ -373,6 +373,16 @@ public record Profile(
         }
     }
 
+    /**
+     * Where torrent clients are taken. A seeder that only its own tracker knows is reached from no further than that tracker. It may ask
+     * a name server.
+     *
+     * @throws ProfileException if the host has no address
+     */
+    public InetAddress torrentAddress() {
+        return tracker.enabled() && !torrent.isPublic() ? tracker.address() : address("quic.host", quic.host());
+    }
+
     /** The bootstrap addresses. @throws ProfileException for one that is none */
     public List<Endpoint> bootstrapEndpoints() {
         return bootstrap.stream()

@@ -2,6 +2,8 @@ package shoal.verticles.torrent;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.net.InetAddress;
 import java.net.URI;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -18,6 +20,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.announce.TrackerDiscovery;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
@@ -32,12 +35,15 @@ final class TorrentNetwork {
     /** In Azureus style (BEP 20). */
     private static final String CLIENT_PREFIX = "-SH0100-";
 
+    private static final int PORTS_TRIED = 8;
+
     final Vertx vertx;
     final Profile profile;
     final Hash160 peerId = newPeerId();
 
     private final List<URI> ownTrackers;
     private final TcpTransport tcp;
+    private final UdpTransports udp;
     /** Each is tried when those before it have failed. */
     private final List<Dialer> dialers = new ArrayList<>();
 
@@ -53,6 +59,13 @@ final class TorrentNetwork {
         tcp = new TcpTransport(vertx);
         dialers.add(tcp);
         discoveries.add(new WebRtcDiscovery(vertx, profile, generator));
+        udp = new UdpTransports(vertx.getOrCreateContext());
+        if (profile.torrent().utp()) {
+            dialers.add(udp);
+        }
+        if (isOpen()) {
+            discoveries.add(new TrackerDiscovery(vertx.getOrCreateContext(), System.getenv(), ownTrackers));
+        }
     }
 
     private static Hash160 newPeerId() {
@@ -74,8 +87,38 @@ final class TorrentNetwork {
         if (!isOpen()) {
             return Future.succeededFuture();
         }
-        return tcp.listen(new Endpoint(profile.quic().host(), profile.torrent().port()), incoming)
+        return vertx.executeBlocking(profile::torrentAddress, false)
+                .compose(host -> listen(host, incoming, PORTS_TRIED))
+                .onFailure(_ -> udp.close())
                 .onSuccess(bound -> port = bound);
+    }
+
+    /** TCP and UDP need the same number, and the one that the system chooses for UDP may be taken for TCP. */
+    private Future<Integer> listen(InetAddress host, Consumer<ByteStream> incoming, int tries) {
+        Profile.Torrent settings = profile.torrent();
+        boolean joinsDht = isPublic() && settings.dht();
+        try {
+            int number = settings.utp() || joinsDht
+                    ? udp.listen(host, settings.port(), settings.utp() ? incoming : null)
+                    : settings.port();
+            return tcp.listen(new Endpoint(host.getHostAddress(), number), incoming)
+                    .compose(
+                            bound -> joinsDht ? joinDht().map(bound) : Future.succeededFuture(bound),
+                            taken -> settings.port() == 0 && tries > 1
+                                    ? listen(host, incoming, tries - 1)
+                                    : Future.failedFuture(taken));
+        } catch (IOException taken) {
+            return Future.failedFuture(taken);
+        }
+    }
+
+    private Future<Void> joinDht() {
+        try {
+            discoveries.add(udp.joinDht(profile.torrent().dhtRouterAddresses()));
+            return Future.succeededFuture();
+        } catch (IOException noSocket) {
+            return Future.failedFuture(noSocket);
+        }
     }
 
     /** 0 if nothing listens. */
@@ -93,6 +136,13 @@ final class TorrentNetwork {
                         isPublic() && !isPrivate ? profile.torrent().trackerAddresses() : List.<URI>of())
                 .flatMap(List::stream)
                 .distinct()
+                .toList();
+    }
+
+    /** As {@link #trackersFor}, without the own trackers, whose addresses hold a secret. */
+    List<URI> trackersToName(TorrentLink link) {
+        return trackersFor(link).stream()
+                .filter(tracker -> !ownTrackers.contains(tracker))
                 .toList();
     }
 
@@ -141,6 +191,7 @@ final class TorrentNetwork {
 
     Future<?> close() {
         List.copyOf(wires).forEach(wire -> wire.close("this process stops"));
+        udp.close();
         return Future.join(Stream.concat(
                                 Stream.of(tcp.close()), discoveries.stream().map(Discovery::close))
                         .toList())

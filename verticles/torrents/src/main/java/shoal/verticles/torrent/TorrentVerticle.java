@@ -264,7 +264,7 @@ public final class TorrentVerticle extends VerticleBase {
                 .compose(file -> (seeds() ? seed(file.metainfo().infoHash().hash()) : Future.succeededFuture())
                         .compose(_ -> vertx.executeBlocking(
                                 () -> store.torrents().variants(file).hybrid(), false)))
-                .map(link -> link.with(network.trackersFor(link), List.of(), List.of()));
+                .map(link -> link.with(network.trackersToName(link), List.of(), List.of()));
     }
 
     @Override

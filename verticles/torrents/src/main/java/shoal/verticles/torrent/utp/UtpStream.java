@@ -25,10 +25,10 @@ final class UtpStream implements ByteStream {
     private final Promise<ByteStream> connected = Promise.promise();
     private final Promise<Void> ended = Promise.promise();
     private final ArrayDeque<Promise<Void>> writes = new ArrayDeque<>();
+    private final ArrayDeque<UtpConnection.Input> calls = new ArrayDeque<>();
     private Consumer<ByteBuffer> reader = _ -> {};
     private @Nullable Consumer<String> closeHandler;
     private @Nullable String closedBecause;
-    private boolean tickPlanned;
 
     UtpStream(Context context, PeerAddress peer, UtpConnection machine, Consumer<UtpPacket> wire) {
         this.context = context;
@@ -51,6 +51,13 @@ final class UtpStream implements ByteStream {
     }
 
     void tick() {
+        while (!calls.isEmpty()) {
+            UtpConnection.Input call = calls.remove();
+            if (call instanceof UtpConnection.Close) {
+                connection.feed(TICK); // What was written just before goes out, as far as the window allows.
+            }
+            connection.feed(call);
+        }
         connection.feed(TICK);
     }
 
@@ -97,15 +104,11 @@ final class UtpStream implements ByteStream {
         }
     }
 
-    /** The tick comes at the end of this turn of the event loop, so that small writes share a packet. */
+    /** The owner's calls wait for the end of this turn of the event loop, so that small writes share a packet. */
     private void feed(UtpConnection.Input input) {
-        connection.feed(input);
-        if (!tickPlanned) {
-            tickPlanned = true;
-            context.runOnContext(_ -> {
-                tickPlanned = false;
-                tick();
-            });
+        calls.add(input);
+        if (calls.size() == 1) {
+            context.runOnContext(_ -> tick());
         }
     }
 
