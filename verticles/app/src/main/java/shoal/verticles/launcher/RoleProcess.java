@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -45,6 +46,7 @@ import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.store.KnownTorrents;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -77,6 +79,7 @@ public final class RoleProcess {
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
     private volatile @Nullable String api;
+    private volatile @Nullable OwnTracker tracker;
 
     /** What further verticles of this process need. */
     public record Running(QuicEndpoint peers, CommandBus bus, Profile profile) {
@@ -136,6 +139,23 @@ public final class RoleProcess {
     /** Where it answers programs over HTTP once it is ready, or null if it does not. */
     public @Nullable String api() {
         return api;
+    }
+
+    /** The tracker of a rendezvous that is ready, or null if it has none. */
+    public @Nullable OwnTracker tracker() {
+        return tracker;
+    }
+
+    /** Hands over the link of each file that is seeded at that tracker, on any thread. */
+    public void tellLinks(Consumer<TorrentLink> listener) {
+        Running now = running();
+        Objects.requireNonNull(tracker)
+                .tellLinks(
+                        now.peers().vertx(),
+                        now.bus(),
+                        Objects.requireNonNull(store),
+                        KnownTorrents.Variants::hybrid,
+                        listener);
     }
 
     /** Waits until it can be talked to. @throws IOException if that takes longer */
@@ -247,8 +267,15 @@ public final class RoleProcess {
             end.countDown();
         });
         beforeVerticles.accept(bus);
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table);
+        OwnTracker own =
+                role == Role.RENDEZVOUS && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
+        tracker = own;
+        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own);
         verticles.all(aroundComputing.apply(quic)).forEach(now::deploy);
+        if (own != null) {
+            LOG.info("{}", own.describe());
+            tellLinks(link -> LOG.info("[TORRENT] {}  {}", link.label(), link.toMagnet()));
+        }
         ApiVerticle server = verticles.api();
         if (server != null) {
             now.deploy(server);
@@ -268,6 +295,9 @@ public final class RoleProcess {
             fields.put("quic", quic.advertised().getFirst().toString());
             if (api != null) {
                 fields.put("api", api);
+            }
+            if (own != null) {
+                fields.put("tracker", own.addresses().getFirst().toString());
             }
             StageHost stages = host;
             if (stages != null) {

@@ -43,6 +43,7 @@ import shoal.verticles.wake.WakeVerticle;
  *
  * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
  * @param book null in a cluster without invitations
+ * @param tracker null unless this is a rendezvous with tracker.enabled
  */
 record RoleVerticles(
         Profile profile,
@@ -53,7 +54,8 @@ record RoleVerticles(
         ShardStore files,
         @Nullable StageHost stages,
         @Nullable SwarmBook book,
-        SavedTable table) {
+        SavedTable table,
+        @Nullable OwnTracker tracker) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
@@ -84,8 +86,8 @@ record RoleVerticles(
         if (role != Role.RENDEZVOUS) {
             all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
         }
-        if (profile.torrent().isPublic()) {
-            all.add(new TorrentVerticle(files, bus, profile, List.of())
+        if (profile.torrent().isPublic() || tracker != null) {
+            all.add(new TorrentVerticle(files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
                     .generatingWith(new SwarmGenerator(quic, bus, profile)));
         }
         if (stages != null) {

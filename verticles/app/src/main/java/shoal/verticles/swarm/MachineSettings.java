@@ -54,6 +54,23 @@ public record MachineSettings(Path store, String software, String machineName, C
         }
     }
 
+    /** The same with tracker.enabled, if wanted. Only a rendezvous acts on that key. @throws ProfileException for a wrong origin or host */
+    public MachineSettings withTracker(boolean wanted) {
+        var chosen = wanted
+                ? new MachineSettings(
+                        store,
+                        software,
+                        machineName,
+                        keys.andThen(reader -> reader.option("--tracker", "tracker.enabled", true)))
+                : this;
+        Profile.Tracker tracker = chosen.profile().tracker();
+        if (tracker.enabled()) {
+            tracker.allowedOrigins();
+            tracker.address();
+        }
+        return chosen;
+    }
+
     /** Invitations name this port, so it stays the same from start to start where it can. */
     int rendezvousPort() throws IOException {
         return freeFrom(profile().quic().port());

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
@@ -22,6 +23,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
@@ -38,7 +40,8 @@ public final class OwnerMachine implements AutoCloseable {
     private final SwarmBook book;
     private final MachineRoles roles;
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
-    private @Nullable Peers rendezvous;
+    private @Nullable RoleProcess rendezvous;
+
     private @Nullable SwarmView view;
 
     public OwnerMachine(MachineSettings settings, SwarmBook book) {
@@ -64,6 +67,7 @@ public final class OwnerMachine implements AutoCloseable {
         for (String model : roster.charter().models()) {
             roles.startCoordinator(model, reader -> {
                 reader.option("--mmproj", "coordinator.mmproj", projectors.getOrDefault(model, ProjectorNames.NONE));
+                reader.option("--tracker", "torrent.trackers", trackersOfPage());
                 if (roster.standby().isPresent()) {
                     reader.set("coordinator.standby=true"); // The standby may be in the middle of answers.
                 }
@@ -80,11 +84,11 @@ public final class OwnerMachine implements AutoCloseable {
         int port = settings.rendezvousPort();
         List<Endpoint> inside = settings.addresses(port);
         new SwarmOwner(book).amend(charter -> charter.withAddresses(inside));
-        Peers peers = roles.startRendezvous(
-                        port, reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()))
-                .running()
-                .peers();
-        rendezvous = peers;
+        RoleProcess process =
+                roles.startRendezvous(port, reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()));
+        rendezvous = process;
+        Peers peers = process.running().peers();
+
         Executor ownThread =
                 task -> Thread.ofPlatform().daemon().name("home network").start(task);
         if (mapsPort) {
@@ -92,6 +96,24 @@ public final class OwnerMachine implements AutoCloseable {
                     () -> HomeNetwork.openPort(settings, port, outside -> opened(peers, outside, inside)), ownThread);
         }
         ownThread.execute(() -> HomeNetwork.announce(settings, book, port));
+    }
+
+    /** The page learns these from its coordinator. */
+    private List<String> trackersOfPage() {
+        OwnTracker own = rendezvous == null ? null : rendezvous.tracker();
+        return Stream.concat(
+                        Stream.ofNullable(own)
+                                .map(tracker -> tracker.addresses().getFirst().toString()),
+                        settings.profile().torrent().trackers().stream())
+                .toList();
+    }
+
+    /** Hands over a line about the tracker, if there is one, and later on any thread one with each file's magnet link. */
+    public void tellTracker(Consumer<String> lines) {
+        if (rendezvous != null && rendezvous.tracker() instanceof OwnTracker own) {
+            lines.accept(own.describe());
+            rendezvous.tellLinks(link -> lines.accept(link.label() + "  " + link.toMagnet()));
+        }
     }
 
     private void opened(Peers peers, Endpoint outside, List<Endpoint> inside) {
@@ -136,7 +158,9 @@ public final class OwnerMachine implements AutoCloseable {
 
     /** Why each of the named relays that cannot be used fails. It blocks until all have been tried. */
     public List<String> relayTroubles() {
-        Peers peers = Objects.requireNonNull(rendezvous, "it has not started");
+        Peers peers = Objects.requireNonNull(rendezvous, "it has not started")
+                .running()
+                .peers();
         return roles.namedRelays()
                 .map(relay -> Blocking.await(peers.awaitRelay(relay)
                         .map("")

@@ -135,8 +135,7 @@ public final class CommandPeer implements AutoCloseable {
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
         Profile profile =
                 settings.storeDirectory(storeDirectory.toAbsolutePath()).read();
-        if (profile.torrent().isPublic()
-                || profile.tracker().enabled()) { // Torrent clients are taken at the profile's address.
+        if (profile.torrent().isPublic()) { // Torrent clients are taken at the profile's address.
             profile = settings.option("--listen-addr", "quic.host", bind == null ? "0.0.0.0" : bind.host())
                     .read();
         }

@@ -91,13 +91,7 @@ public final class SeedCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        files = Models.files(files);
-        for (Path file : files) {
-            if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
-                throw new IOException(
-                        file + (Files.exists(file) ? " is no file that can be read." : " does not exist."));
-            }
-        }
+        files = readable(files);
         Path store = directory == null ? CommandPeer.passingDirectory("shoal-seed-") : directory;
         String host = listenAddress != null ? listenAddress : swarm.isPublic() ? "0.0.0.0" : "127.0.0.1";
         var bind = new Endpoint(host, port);
@@ -112,14 +106,7 @@ public final class SeedCommand implements Callable<Integer> {
         version.isV2();
         CommandPeer peer = CommandPeer.open(store, bind, secretFile, settings);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.endpoint.close())));
-        var seeded = new ArrayList<StoredFile>();
-        for (Path file : files) {
-            var hashing = new ProgressLine("hashing " + file);
-            hashing.bytes(Files.size(file)); // all of it by several threads, which tell nothing in between
-            seeded.add(peer.store.adopt(file));
-            hashing.end();
-        }
-        peer.store.keepOnly(seeded); // others that it remembers are not meant
+        List<StoredFile> seeded = adopt(peer, files);
         ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // all that they tell is printed here
         ConsoleLog.onlyWarnings(FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
@@ -173,6 +160,31 @@ public final class SeedCommand implements Callable<Integer> {
         }
         new CountDownLatch(1).await(); // until a signal
         return CommandLine.ExitCode.OK;
+    }
+
+    /** The files that the arguments stand for. @throws IOException for one that cannot be read */
+    static List<Path> readable(List<Path> named) throws IOException, InterruptedException {
+        List<Path> files = Models.files(named);
+        for (Path file : files) {
+            if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+                throw new IOException(
+                        file + (Files.exists(file) ? " is no file that can be read." : " does not exist."));
+            }
+        }
+        return files;
+    }
+
+    /** Hashes the files, and makes them the only ones of the store. */
+    static List<StoredFile> adopt(CommandPeer peer, List<Path> files) throws IOException {
+        var seeded = new ArrayList<StoredFile>();
+        for (Path file : files) {
+            var hashing = new ProgressLine("hashing " + file);
+            hashing.bytes(Files.size(file)); // all of it by several threads, which tell nothing in between
+            seeded.add(peer.store.adopt(file));
+            hashing.end();
+        }
+        peer.store.keepOnly(seeded); // others that it remembers are not meant
+        return seeded;
     }
 
     /** One line of JSON a second, as long as there is news. */

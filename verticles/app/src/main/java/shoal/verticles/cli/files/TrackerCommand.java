@@ -1,7 +1,7 @@
 package shoal.verticles.cli.files;
 
 import io.vertx.core.Vertx;
-import java.net.URI;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -9,20 +9,36 @@ import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.tracker.TrackerVerticle;
+import shoal.verticles.launcher.OwnTracker;
+import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.torrent.TorrentVerticle;
 
-/** Runs a tracker until it is stopped. It belongs to no cluster. */
+/** Runs a tracker until it is stopped, and seeds files there. It belongs to no cluster. */
 @Command(
         name = "tracker",
-        description = "Be the tracker at which browser tabs and torrent clients find each other.",
+        description =
+                "Be the tracker at which browser tabs and torrent clients find each other, and their first seeder.",
         mixinStandardHelpOptions = true)
 public final class TrackerCommand implements Callable<Integer> {
-    @Option(names = "--config", paramLabel = "FILE", description = "A profile; config/tracker.json is a sample.")
+    @Parameters(
+            arity = "0..*",
+            paramLabel = "FILES",
+            description = "Files to seed to whoever comes to this tracker with their link.")
+    private List<Path> named = List.of();
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description =
+                    "A profile, such as config/tracker.json. With one, the files' hashes are remembered in its store.")
     private @Nullable Path config;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")
@@ -37,19 +53,55 @@ public final class TrackerCommand implements Callable<Integer> {
     @Option(names = "--port", paramLabel = "N", description = "tracker.port: TCP port, 0 for any free one.")
     private @Nullable Integer port;
 
+    @Option(
+            names = "--advertise-addr",
+            paramLabel = "HOST",
+            description = "quic.advertise: where others reach this machine.")
+    private @Nullable String advertised;
+
+    @Mixin
+    private VersionOptions version = new VersionOptions();
+
     @Override
-    public Integer call() throws InterruptedException {
-        Profile profile = settings().read();
+    public Integer call() throws IOException, InterruptedException {
+        ProfileReader settings = settings();
+        Profile profile = settings.read();
         if (profile.role() != null && !profile.role().equals("tracker")) {
             throw new ProfileException(
                     "the profile's role is " + profile.role() + ", the command is tracker. Use one of them for both.");
         }
-        var tracker = new TrackerVerticle(profile.tracker());
-        Blocking.await(Vertx.vertx().deployVerticle(tracker));
-        List<URI> addresses = tracker.addresses(profile.tracker().host());
-        System.out.println("tracker at " + addresses.getFirst() + " and " + addresses.getLast());
+        if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
+            ConsoleLog.setLevel(profile.log().level());
+        }
+        version.isV2();
+        if (named.isEmpty()) {
+            System.out.println(OwnTracker.start(Vertx.vertx(), profile).describe());
+        } else {
+            seed(settings, profile);
+        }
         new CountDownLatch(1).await(); // A signal ends it.
         return CommandLine.ExitCode.OK;
+    }
+
+    private void seed(ProfileReader settings, Profile profile) throws IOException, InterruptedException {
+        List<Path> files = SeedCommand.readable(named);
+        boolean hasStore = config != null || assignments.stream().anyMatch(each -> each.startsWith("store.directory="));
+        Path store = hasStore ? profile.store().directoryPath() : CommandPeer.passingDirectory("shoal-tracker-");
+        CommandPeer peer = CommandPeer.open(store, null, null, settings);
+        OwnTracker tracker = OwnTracker.start(peer.vertx, peer.profile);
+        System.out.println(tracker.describe());
+        SeedCommand.adopt(peer, files);
+        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName());
+        Blocking.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
+        String torrents = Blocking.await(
+                peer.deploy(new TorrentVerticle(peer.store, peer.bus, peer.profile, tracker.forSeeder())));
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.undeploy(torrents))));
+        tracker.tellLinks(
+                peer.vertx,
+                peer.bus,
+                peer.store,
+                version::of,
+                link -> System.out.println(link.label() + "  " + link.toMagnet()));
     }
 
     private ProfileReader settings() {
@@ -63,7 +115,10 @@ public final class TrackerCommand implements Callable<Integer> {
         if (port != null) {
             reader.option("--port", "tracker.port", port);
         }
+        if (advertised != null) {
+            reader.option("--advertise-addr", "quic.advertise", List.of(advertised));
+        }
         assignments.forEach(reader::set);
-        return reader;
+        return reader.option("tracker", "tracker.enabled", true);
     }
 }

@@ -134,6 +134,11 @@ public abstract class RoleCommand implements Callable<Integer> {
         @Option(names = "--seed-dir", paramLabel = "DIR", description = "store.seedDirectory: files to seed.")
         private @Nullable String seedDirectory;
 
+        @Option(
+                names = "--tracker",
+                description = "tracker.enabled: be a tracker too, and seed there to tabs and torrent clients.")
+        private boolean tracker;
+
         Rendezvous() {
             super(Role.RENDEZVOUS);
         }
@@ -141,6 +146,9 @@ public abstract class RoleCommand implements Callable<Integer> {
         @Override
         void apply(ProfileReader reader) {
             option(reader, "--seed-dir", "store.seedDirectory", seedDirectory);
+            if (tracker) {
+                reader.option("--tracker", "tracker.enabled", true);
+            }
         }
     }
 

@@ -17,6 +17,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
@@ -58,6 +59,12 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--no-port-mapping", description = "Do not ask the router to open a UDP port by PCP or UPnP.")
     private boolean withoutPortMapping;
 
+    @Option(
+            names = "--tracker",
+            description =
+                    "tracker.enabled: be a tracker too, from which tabs and torrent clients take the model by its magnet link.")
+    private boolean tracker;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MachineOptions machineOptions;
@@ -68,7 +75,8 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        MachineSettings settings = machineOptions.settings(MachineOptions.OWNER_STORE);
+        MachineSettings settings =
+                machineOptions.settings(MachineOptions.OWNER_STORE).withTracker(tracker);
         List<Endpoint> named = namedRelays(settings);
         Optional<SwarmBook> before = SwarmBook.open(settings.store());
         if (before.isPresent() && !before.get().isOwner()) {
@@ -92,6 +100,7 @@ public final class UpCommand implements Callable<Integer> {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");
                     machine.start(seeds.folder(), seeds.projectors(), !withoutPortMapping);
+                    machine.tellTracker(line -> System.out.println(ErrorLine.printable(line)));
                     new OwnerConsole(machine, book, !withoutInvitation).start();
                     machine.run();
                 } finally {
