@@ -47,7 +47,7 @@ final class Rivals {
         }
     }
 
-    private static @Nullable String missing(String program, String packageName) {
+    static @Nullable String missing(String program, String packageName) {
         try {
             return runs("sh", "-c", "command -v " + program) ? null : "not installed: Debian's package " + packageName;
         } catch (IOException noShell) {

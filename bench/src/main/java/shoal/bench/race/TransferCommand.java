@@ -34,7 +34,8 @@ import shoal.bench.report.Report;
  */
 @Command(
         name = "transfer",
-        description = "A file from one process to one and to three others: Shoal, libtorrent, aria2, rsync, curl.")
+        description =
+                "A file from one process to one and to three others: Shoal, libtorrent, aria2, rsync, curl. Also from torrent clients to Shoal.")
 public final class TransferCommand extends BenchCommand {
     private static final double GIB = 1 << 30;
     /** What a process of ours may have beyond the page cache. */
@@ -111,7 +112,9 @@ public final class TransferCommand extends BenchCommand {
         report.setting("rounds", rounds).setting("receivers", "new processes; their start counts");
         try {
             List<Rival> found = new ArrayList<>();
-            for (Rival rival : Rivals.all(jar.resolveSibling("shoal"))) {
+            Path shoal = jar.resolveSibling("shoal");
+            for (Rival rival : Stream.concat(Rivals.all(shoal).stream(), FromClient.all(shoal).stream())
+                    .toList()) {
                 String why = rival.whyMissing();
                 if (why != null) {
                     report.note(rival.name() + ": " + why);
@@ -120,7 +123,7 @@ public final class TransferCommand extends BenchCommand {
                 }
             }
             if (found.contains(new Rivals.Curl())) {
-                found.addAll(HttpsSides.all(jar.resolveSibling("shoal")));
+                found.addAll(HttpsSides.all(shoal));
             }
             var taken = new TakenMemory(work.resolve("taken"));
             for (int size : sizes) {
@@ -147,8 +150,8 @@ public final class TransferCommand extends BenchCommand {
         var best = new LinkedHashMap<Rival, Outcome>();
         for (int round = 0; round < rounds; round++) {
             for (Rival rival : rivals) {
-                if (count > 1 && rival instanceof HttpsSides.Side) {
-                    continue; // Downloads from a web server share nothing with each other.
+                if (count > 1 && (rival instanceof HttpsSides.Side || rival instanceof FromClient)) {
+                    continue; // These receivers do not know of each other, so they share nothing.
                 }
                 progress(size + " MiB to " + count + ", round " + (round + 1) + ": " + rival.name());
                 taken.takeBeside(file);
@@ -157,7 +160,9 @@ public final class TransferCommand extends BenchCommand {
                     best.merge(rival, outcome, (a, b) -> a.seconds <= b.seconds ? a : b);
                 } catch (IOException | IllegalStateException failure) {
                     String line = rival.name() + " failed: " + failure.getMessage();
-                    if (rival instanceof Rivals.Shoal || rival instanceof HttpsSides.Side) {
+                    if (rival instanceof Rivals.Shoal
+                            || rival instanceof HttpsSides.Side
+                            || rival instanceof FromClient from && from.shoal() != null) {
                         report.fail(line);
                     } else {
                         report.rivalFailed(line);
@@ -205,6 +210,15 @@ public final class TransferCommand extends BenchCommand {
                         report.ratio(
                                 size + " MiB by HTTPS: " + rival.name() + " over curl, then sha256sum",
                                 curl.seconds / outcome.seconds,
+                                1.0);
+                    }
+                }
+                case FromClient from -> {
+                    Outcome theirs = best.get(from.rival());
+                    if (from.shoal() != null && theirs != null) {
+                        report.ratio(
+                                size + " MiB: " + from.name() + ", over libtorrent from it",
+                                theirs.seconds / outcome.seconds,
                                 1.0);
                     }
                 }

@@ -3,6 +3,7 @@
 #                                                                     and when it is ended "uploaded <bytes>"
 #   libtorrent_side.py fetch TORRENT OUT ENCRYPTED PORT               fetches it from 127.0.0.1:PORT, ends when all is verified
 #   libtorrent_side.py make FILE TORRENT PIECE_BYTES                  only makes it, prints its v2 info-hash
+# seed and make take "v1" or "hybrid" as a last word, for a torrent of that version.
 import os
 import signal
 import sys
@@ -41,10 +42,11 @@ def session(encrypted, listen):
     )
 
 
-def make(path, torrent, piece_bytes):
+def make(path, torrent, piece_bytes, version="v2"):
     storage = lt.file_storage()
     lt.add_files(storage, path)
-    creator = lt.create_torrent(storage, piece_bytes, lt.create_torrent.v2_only)
+    flags = {"v1": lt.create_torrent.v1_only, "v2": lt.create_torrent.v2_only, "hybrid": 0}[version]
+    creator = lt.create_torrent(storage, piece_bytes, flags)
     lt.set_piece_hashes(creator, os.path.dirname(path))
     entry = creator.generate()
     with open(torrent, "wb") as out:
@@ -54,10 +56,10 @@ def make(path, torrent, piece_bytes):
 
 def main():
     if sys.argv[1] == "make":
-        print(make(sys.argv[2], sys.argv[3], int(sys.argv[4])).info_hashes().v2)
+        print(make(sys.argv[2], sys.argv[3], int(sys.argv[4]), *sys.argv[5:]).info_hashes().v2)
     elif sys.argv[1] == "seed":
         path, torrent, piece_bytes, encrypted, port = sys.argv[2:7]
-        info = make(path, torrent, int(piece_bytes))
+        info = make(path, torrent, int(piece_bytes), *sys.argv[7:])
         running = session(encrypted == "yes", "127.0.0.1:" + port)
         handle = running.add_torrent(
             {"ti": info, "save_path": os.path.dirname(path), "flags": lt.torrent_flags.seed_mode}
