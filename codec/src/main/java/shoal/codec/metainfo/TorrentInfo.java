@@ -132,6 +132,9 @@ public final class TorrentInfo {
         if (!(read.value() instanceof Bencode.Dict info) || read.end() != bytes.length) {
             throw new MalformedException("info is no dictionary");
         }
+        if (info.get("meta version") != null) {
+            Bencode.parse(bytes); // The order of a v2 torrent's keys is that of its files, so they must be sorted.
+        }
         return new TorrentInfo(bytes, info);
     }
 

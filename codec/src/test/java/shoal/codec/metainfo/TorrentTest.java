@@ -328,7 +328,7 @@ class TorrentTest {
                 Metainfo.parse(Metainfo.of("größe 7.gguf", tree).toTorrent()).name());
     }
 
-    private static JsonNode json(String name) throws IOException {
+    static JsonNode json(String name) throws IOException {
         try (InputStream in = TorrentTest.class.getResourceAsStream("/torrents/" + name)) {
             return JsonMapper.shared().readTree(in);
         }

@@ -121,7 +121,7 @@ public final class KnownTorrents {
                 : new byte[0];
     }
 
-    private void write(Path note, byte[] bytes) throws IOException {
+    private synchronized void write(Path note, byte[] bytes) throws IOException {
         Files.createDirectories(directory);
         FileWriter.writeAtomically(note, ByteBuffer.wrap(bytes), true);
     }

@@ -65,6 +65,21 @@ class TransferCommandsTest {
         assertEquals(
                 "84be5a25763c177a66ce94c96b6e0dd42208f87b220ac1997bcb9bc531452db1",
                 written.infoHash().toHex());
+
+        assertEquals(0, Main.run(new String[] {"torrent", file.toString()}));
+        assertTrue(
+                printed()
+                        .contains(
+                                "magnet:?xt=urn:btih:54d7924656d26c1b1a4712e3a5646ef4bb5610ec&xt=urn:btmh:12205761609441429de481b9cea323c6b167eac96338ac905a181477f5b482fd3b75"
+                                        + "&dn=model-196609.gguf&xl=196609&x.shoal=" + written.infoHash()),
+                printed());
+        assertEquals(0, Main.run(new String[] {"torrent", "--v1", file.toString()}));
+        assertTrue(printed().contains("magnet:?xt=urn:btih:80ec4b65e404504d10ac19908ebf424c0c0d011c&dn="), printed());
+        String[] verify = {"verify-file", file.toString(), "--torrent", file + ".torrent"};
+        assertEquals(0, Main.run(verify));
+        bytes[70_000]++;
+        Files.write(file, bytes);
+        assertEquals(1, Main.run(verify));
     }
 
     @Test
