@@ -67,11 +67,13 @@ async function race(mib, rounds) {
   ]);
   await rival.stop();
 
+  // The seeding tabs have an origin of their own, or webtorrent would find the file in OPFS.
+  const elsewhere = site.replace("127.0.0.1", "localhost");
   // Our seeding tab takes the file from the node, since that gives it the SHA-256 hashes too.
-  const giver = await (await Tab.open(browser, site)).join(ours.magnet, { trackers: [node.tracker, forTabs.url] });
+  const giver = await (await Tab.open(browser, elsewhere)).join(ours.magnet, { trackers: [node.tracker, forTabs.url] });
   await giver.run(() => swarm.downloadAll());
   await node.stop();
-  await (await Tab.open(browser, site)).run(
+  await (await Tab.open(browser, elsewhere)).run(
     async ([name, options]) => {
       const bytes = new File([await (await fetch(`/files/${name}`)).blob()], name);
       const client = await startWebTorrent();

@@ -17,7 +17,7 @@ export const MIB = 2 ** 20;
 export const HOST = "10.88.0.1";
 export const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 
-const PATIENCE_MS = 120_000;
+const PATIENCE_MS = 40_000;
 const TYPES = { ".js": "text/javascript", ".html": "text/html", ".json": "application/json" };
 const ownAddresses = Object.values(networkInterfaces()).flatMap((all) => all.filter(({ family }) => family === "IPv4"));
 assert(
@@ -155,7 +155,7 @@ export async function startTracker(port = 0) {
   await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
   const bound = server.http.address().port;
   const sockets = [];
-  server.ws.on("connection", (socket) => sockets.push(socket));
+  server.ws.on("connection", (socket) => sockets.push(socket.setMaxListeners(0)));
   const stop = () => {
     for (const socket of sockets) socket.terminate();
     server.close();
@@ -226,10 +226,9 @@ export async function startRelay(secret) {
 
 /** Shoal as the tracker of a file, and its first seeder. */
 export async function startSeeder(name, ...options) {
-  const { url } = await startTracker();
-  const node = shoal("seed", name, "--public", "--no-dht", `--tracker=${url}`, "--port=0", ...options);
-  const [magnet] = await node.says(/magnet:\S+/);
-  return Object.assign(node, { magnet, tracker: url });
+  const node = shoal("tracker", name, "--port=0", ...options);
+  const [[tracker], [magnet]] = [await node.says(/ws:\/\/\S+/), await node.says(/magnet:\S+/)];
+  return Object.assign(node, { magnet, tracker });
 }
 
 /** The link without its trackers, web seeds and peers. */

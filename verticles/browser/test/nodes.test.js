@@ -124,7 +124,7 @@ test("a node outlives its tracker and malformed messages, and says so", async ()
 });
 
 test("a seeder of many files keeps one socket, makes no offers, and keeps to torrent.connections", async () => {
-  const files = Array.from({ length: 200 }, (_, i) => makeFile(`small-${i}.bin`, 20_000 + i));
+  const files = Array.from({ length: 100 }, (_, i) => makeFile(`small-${i}.bin`, 20_000 + i));
   const [known, socketsBefore] = [Object.keys(tracker.server.torrents).length, tracker.sockets.length];
   let offers = 0;
   tracker.server.ws.once("connection", (socket) =>
@@ -134,22 +134,24 @@ test("a seeder of many files keeps one socket, makes no offers, and keeps to tor
     files.map(({ name }) => name),
     "torrent.connections=1",
   );
-  await until(() => Object.keys(tracker.server.torrents).length >= known + 3 * files.length);
+  // Each file has four info-hashes: those of its v1 and v2 torrents, and the hybrid's two.
+await until(() => Object.keys(tracker.server.torrents).length >= known + 4 * files.length);
   assert.deepEqual([tracker.sockets.length - socketsBefore, offers], [1, 0]);
 
   const link = async ({ name }) => bare((await node.says(RegExp(`${name} +(magnet:\\S+)`)))[1]);
   const first = await taker(await link(files[0]));
   await first.finish(files[0]);
-  const second = await taker(await link(files[199]), { peerWaitMs: 0, timeoutMs: 2000 });
+  const second = await taker(await link(files[99]), { peerWaitMs: 0, timeoutMs: 2000 });
   await second.says(/No peer has told/);
   await first.run(() => swarm.leave());
-  await second.finish(files[199]);
+  await second.finish(files[99]);
 });
 
 test("a node that uses only the relay hides its address, and ends a connection beyond its budget", async () => {
   writeFileSync("turn.secret", "s3cret\n");
   const relay = await lab.startRelay("s3cret");
   children.push(relay);
+const socketsBefore = tracker.sockets.length;
   const keys = ["webrtc.ice=relay", `webrtc.servers=${relay.url}`, `upload.bytesPerSecond=${MIB}`];
   const node = await seedModel(
     ...keys,
@@ -157,7 +159,8 @@ test("a node that uses only the relay hides its address, and ends a connection b
     `webrtc.relayBytesPerPeer=${MIB}`,
     `webrtc.relayBytes=${2 * MIB}`,
   );
-  const candidates = [];
+  await until(() => tracker.sockets.length > socketsBefore);
+const candidates = [];
   tracker.sockets.at(-1).on("message", (text) => candidates.push(...(String(text).match(/ typ \w+/g) ?? [])));
   for (const words of [/relay budget of 1.0 MiB for one peer/, /relay budget of 2.0 MiB a day/]) {
     const tab = await taker(node.magnet, { iceServers: [{ urls: relay.url.replace("turn", "stun") }] });

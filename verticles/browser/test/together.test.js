@@ -41,6 +41,14 @@ test("the page in docs/BROWSER.md has twenty lines, and joins the swarm", async 
   await page.close();
 });
 
+test("tabs find each other by the tracker's plain signalling, and share a manifest's shard", async () => {
+  const options = { signalling: [`${node.tracker.replace(/\/$/, "")}/dreamer-signal`], quotaBytes: 0 };
+  const manifest = { modelId: "tiny", hashAlgorithm: "sha256", shards: [{ size: file.size, hash: file.hash }] };
+  await tabs[1].run(() => swarm.leave());
+  await tabs[1].seed(manifest, file, options);
+  assert.equal((await (await (await Tab.open(browser, site)).join(manifest, options)).finish(file)).bySource.tab, file.size);
+});
+
 test("a node takes the file from the tabs when its seeder is gone", async () => {
   const tracker = await lab.startTracker();
   await node.stop();

@@ -14,8 +14,8 @@ import shoal.codec.base.Machine;
  * @param <T> a torrent
  */
 public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T>, SocketAnnouncer.Effect<T>> {
-    static final long SPACING = Duration.ofMillis(50).toNanos();
-    static final int BURST = 100;
+    static final long SPACING = Duration.ofMillis(25).toNanos();
+    static final int BURST = 200;
     static final long LONGEST_PAUSE = Duration.ofSeconds(60).toNanos();
     static final long PING = Duration.ofSeconds(20).toNanos();
     static final long MIN_INTERVAL = Duration.ofSeconds(10).toNanos();

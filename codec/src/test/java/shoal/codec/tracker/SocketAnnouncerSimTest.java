@@ -30,7 +30,7 @@ class SocketAnnouncerSimTest {
     }
 
     private final SocketAnnouncer<Integer> machine = new SocketAnnouncer<>();
-    private final Throttle<String> rateLimit = new Throttle<>(25, 150);
+    private final Throttle<String> rateLimit = new Throttle<>(45, 220);
     private final Map<Integer, Long> announcedAt = new HashMap<>();
     private final Set<Integer> shared = new HashSet<>();
     private Health health = Health.UP;

@@ -30,6 +30,11 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
 
     private static final int MAX_WAITING_SENDS = 16_384;
 
+    /** A full buffer is looked at about as often as a quarter of it drains. */
+    private static final long MIN_POLL_MILLIS = 2;
+
+    private static final long MAX_POLL_MILLIS = 64;
+
     enum Kind {
         STREAM,
         BINARY,
@@ -56,6 +61,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
     // These belong to the library's calling thread.
     private boolean isOpen;
     private boolean isClosed;
+    private long pollMillis = MIN_POLL_MILLIS;
 
     /** An upper bound of what the library holds, which saves asking it before each message. */
     private long buffered;
@@ -135,12 +141,9 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
         return taken.future();
     }
 
+    /** The library never calls this, so a full buffer is polled. */
     @Override
-    public void onBufferedAmountChange(long sent) {
-        if (!outgoing.isEmpty()) {
-            schedulePump();
-        }
-    }
+    public void onBufferedAmountChange(long sent) {}
 
     private void schedulePump() {
         if (pumpIsDue.compareAndSet(false, true)) {
@@ -153,15 +156,22 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
         pumpIsDue.set(false);
         RTCDataChannel attached = channel;
         var done = new ArrayList<Message>();
+        int sent = 0;
         while (isOpen && !isClosed && attached != null && !outgoing.isEmpty() && hasRoom(attached)) {
             ByteBuffer message = nextMessage(done);
             buffered += message.capacity();
+            sent += message.capacity();
             try {
                 attached.send(new RTCDataChannelBuffer(message, kind != Kind.TEXT));
             } catch (Exception refused) {
                 rtc.tell(() -> broken.accept("its channel takes nothing: " + refused.getMessage()));
                 break;
             }
+        }
+        if (isOpen && !isClosed && !outgoing.isEmpty() && pumpIsDue.compareAndSet(false, true)) {
+            pollMillis =
+                    Math.clamp(sent >= BUFFER / 4 ? pollMillis / 2 : pollMillis * 2, MIN_POLL_MILLIS, MAX_POLL_MILLIS);
+            rtc.callLater(pollMillis, this::pump);
         }
         boolean failed = isClosed;
         for (Message left; failed && (left = outgoing.poll()) != null; ) {
