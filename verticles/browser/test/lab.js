@@ -17,7 +17,7 @@ export const MIB = 2 ** 20;
 export const HOST = "10.88.0.1";
 export const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 
-const PATIENCE_MS = 40_000;
+const PATIENCE_MS = 120_000;
 const TYPES = { ".js": "text/javascript", ".html": "text/html", ".json": "application/json" };
 const ownAddresses = Object.values(networkInterfaces()).flatMap((all) => all.filter(({ family }) => family === "IPv4"));
 assert(

@@ -135,7 +135,7 @@ test("a seeder of many files keeps one socket, makes no offers, and keeps to tor
     "torrent.connections=1",
   );
   // Each file has four info-hashes: those of its v1 and v2 torrents, and the hybrid's two.
-await until(() => Object.keys(tracker.server.torrents).length >= known + 4 * files.length);
+  await until(() => Object.keys(tracker.server.torrents).length >= known + 4 * files.length);
   assert.deepEqual([tracker.sockets.length - socketsBefore, offers], [1, 0]);
 
   const link = async ({ name }) => bare((await node.says(RegExp(`${name} +(magnet:\\S+)`)))[1]);
@@ -151,7 +151,7 @@ test("a node that uses only the relay hides its address, and ends a connection b
   writeFileSync("turn.secret", "s3cret\n");
   const relay = await lab.startRelay("s3cret");
   children.push(relay);
-const socketsBefore = tracker.sockets.length;
+  const socketsBefore = tracker.sockets.length;
   const keys = ["webrtc.ice=relay", `webrtc.servers=${relay.url}`, `upload.bytesPerSecond=${MIB}`];
   const node = await seedModel(
     ...keys,
@@ -160,7 +160,7 @@ const socketsBefore = tracker.sockets.length;
     `webrtc.relayBytes=${2 * MIB}`,
   );
   await until(() => tracker.sockets.length > socketsBefore);
-const candidates = [];
+  const candidates = [];
   tracker.sockets.at(-1).on("message", (text) => candidates.push(...(String(text).match(/ typ \w+/g) ?? [])));
   for (const words of [/relay budget of 1.0 MiB for one peer/, /relay budget of 2.0 MiB a day/]) {
     const tab = await taker(node.magnet, { iceServers: [{ urls: relay.url.replace("turn", "stun") }] });

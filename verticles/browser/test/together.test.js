@@ -46,7 +46,10 @@ test("tabs find each other by the tracker's plain signalling, and share a manife
   const manifest = { modelId: "tiny", hashAlgorithm: "sha256", shards: [{ size: file.size, hash: file.hash }] };
   await tabs[1].run(() => swarm.leave());
   await tabs[1].seed(manifest, file, options);
-  assert.equal((await (await (await Tab.open(browser, site)).join(manifest, options)).finish(file)).bySource.tab, file.size);
+  assert.equal(
+    (await (await (await Tab.open(browser, site)).join(manifest, options)).finish(file)).bySource.tab,
+    file.size,
+  );
 });
 
 test("a node takes the file from the tabs when its seeder is gone", async () => {
