@@ -22,6 +22,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.Download;
 import shoal.codec.swarm.RateLimit;
@@ -98,6 +99,7 @@ final class Fetch implements Sources.Listener {
     private boolean begun;
     private boolean lastPart;
     private boolean finishing;
+    private boolean gaveWay;
     private boolean holds;
     private boolean over;
     private long beat = -1;
@@ -150,6 +152,28 @@ final class Fetch implements Sources.Listener {
         return wanted.part();
     }
 
+    /** Ends a fetch that nobody waits for, in favour of another part of its file. Returns whether it has ended. */
+    boolean giveWayTo(Local.Part other) {
+        if (part() instanceof Local.Part.Rest && !other.equals(part()) && !finishing && !over) {
+            gaveWay = true;
+            fail("another part of it goes first");
+        }
+        return gaveWay;
+    }
+
+    boolean gaveWay() {
+        return gaveWay;
+    }
+
+    void addSourcesOf(TorrentLink link) {
+        link.peers().forEach(sources::addStranger);
+        link.webSeeds().forEach(this::addWebSeed);
+    }
+
+    private void addWebSeed(URI address) {
+        sources.add(new WebServer(settings.web, address, wanted.isUnnamed() ? null : wanted.name()));
+    }
+
     /** @param partial what an earlier fetch has left of the file */
     void start(@Nullable StoredFile partial, List<Endpoint> origins) {
         if (over) {
@@ -158,10 +182,9 @@ final class Fetch implements Sources.Listener {
         startNanos = MachineDriver.nowNanos(); // the store may have been busy until now
         wanted.hints().forEach(sources::add);
         origins.forEach(sources::add);
+        wanted.strangers().forEach(sources::addStranger);
         beat = vertx.setPeriodic(BEAT_MILLIS, _ -> beat());
-        for (URI address : settings.webSeeds) {
-            sources.add(new WebServer(settings.web, address, wanted.isUnnamed() ? null : wanted.name()));
-        }
+        settings.webSeeds.forEach(this::addWebSeed);
         if (partial != null) {
             accept(partial.metainfo());
         } else if (described != null) {
@@ -286,6 +309,14 @@ final class Fetch implements Sources.Listener {
                     sources.add(found.record().provider());
                 }
                 beat();
+            } else if (sources.areUselessWebSeeds()) {
+                torrentSources(key).onSuccess(others -> {
+                    if (others.isEmpty() && sources.areUselessWebSeeds()) {
+                        fail(
+                                "no source can give it. Asked: " + sources
+                                        + ". Name a peer, or a web server that has the file and its .torrent, and gives ranges.");
+                    }
+                });
             } else if (lacks != null && sources.isEmpty()) {
                 String reason = lacks + ". Nobody is known who could be asked: name somebody who has it.";
                 torrentSources(key).onSuccess(others -> {
@@ -445,6 +476,7 @@ final class Fetch implements Sources.Listener {
     private void refused(Source source, ErrorCode code, String message) {
         Source.Question question = source.questions.poll();
         source.lastWord = message;
+        source.useless = source.web != null && metainfo == null && code == ErrorCode.NOT_FOUND;
         source.refusedNanos = MachineDriver.nowNanos();
         source.askedNanos = source.refusedNanos;
         if (metadataFrom == source) {
@@ -534,6 +566,7 @@ final class Fetch implements Sources.Listener {
             return;
         }
         metainfo = known;
+        sources.forEach(source -> source.useless = false);
         vertx.executeBlocking(() -> begin(known), false).onSuccess(this::run).onFailure(this::failWith);
     }
 

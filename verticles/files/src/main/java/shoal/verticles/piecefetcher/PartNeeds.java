@@ -29,7 +29,7 @@ final class PartNeeds {
     static Need of(StoredFile file, Local.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {
-            case Local.Part.Whole() -> new Need(Bitfield.all(pieces.count()), true);
+            case Local.Part.Whole _, Local.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
             case Local.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
             case Local.Part.Header() -> ofModel(file, pieces, null);
             case Local.Part.Layers layers -> ofModel(file, pieces, layers);

@@ -18,6 +18,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Download;
 import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.Addresses;
@@ -43,6 +44,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final Map<Hash256, Fetch> running = new HashMap<>();
 
     private final Fetch.Settings settings;
+    private List<TorrentLink> links = List.of();
 
     /** @param origins whom to ask in any case: the bootstrap addresses */
     public PieceFetcherVerticle(
@@ -83,6 +85,12 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 new RateLimit(RateLimit.orUnlimited(budget.bytesPerSecond()), Pieces.BLOCK_SIZE));
     }
 
+    /** Makes the peers and web seeds of these links sources of every fetch. Call it before it is deployed. */
+    public PieceFetcherVerticle alsoFrom(List<TorrentLink> sources) {
+        links = List.copyOf(sources);
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         bus.answerLocally(Addresses.FETCH, this::fetch);
@@ -109,12 +117,15 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
         Fetch same = running.get(wanted.hash());
-        if (same != null) { // a wish for another part waits: what that brings need not travel twice
+        if (same != null
+                && !same.giveWayTo(
+                        wanted.part())) { // a wish for another part waits: what that brings need not travel twice
             return same.part().equals(wanted.part())
                     ? same.result()
                     : same.result().transform(_ -> fetch(wanted));
         }
         var fetch = new Fetch(vertx, endpoint, store, bus, wanted, settings, this::claim);
+        links.forEach(fetch::addSourcesOf);
         running.put(wanted.hash(), fetch);
         fetch.result().onComplete(_ -> running.values().removeIf(other -> other == fetch));
         vertx.executeBlocking(() -> inStore(wanted), false)
@@ -126,7 +137,9 @@ public final class PieceFetcherVerticle extends VerticleBase {
                     }
                 })
                 .onFailure(failure -> fetch.fail(String.valueOf(failure.getMessage())));
-        return fetch.result();
+        return fetch.result()
+                .recover(failure ->
+                        fetch.gaveWay() ? vertx.timer(1).compose(_ -> fetch(wanted)) : Future.failedFuture(failure));
     }
 
     /** What the store has under the hash; a whole file that has changed or gone since is not it any more. On a worker. */

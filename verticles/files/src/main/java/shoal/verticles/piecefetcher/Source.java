@@ -79,6 +79,12 @@ final class Source {
 
     boolean joined;
 
+    /** A link has named it. It need not belong to the cluster, so it gets a guest's connection, which is closed with its stream. */
+    boolean stranger;
+
+    /** It is a web seed whose last answer will not change by waiting. */
+    boolean useless;
+
     private static final class PieceBuffer {
         @Nullable ByteBuffer bytes;
 
@@ -166,6 +172,10 @@ final class Source {
 
     /** Nothing of an earlier stream counts any more. */
     void reset() {
+        if (stranger && peer != null) {
+            peer.close();
+            peer = null;
+        }
         state = State.APART;
         questions.clear();
         requested.clear();

@@ -117,6 +117,15 @@ final class Sources {
         }
     }
 
+    /** A link's peer. */
+    void addStranger(Endpoint address) {
+        if (all.size() < max && all.stream().noneMatch(known -> address.equals(known.address))) {
+            var source = new Source(null, address);
+            source.stranger = true;
+            all.add(source);
+        }
+    }
+
     /** A web server. One that is known already learns the torrent's files, and is tried again at once. */
     void add(WebServer web) {
         for (Source source : all) {
@@ -136,6 +145,11 @@ final class Sources {
     /** A key that no source has. */
     PeerKey newKey() {
         return new PeerKey(nextKey++);
+    }
+
+    /** Whether there are only web seeds, none of which can serve the file. */
+    boolean areUselessWebSeeds() {
+        return !all.isEmpty() && all.stream().allMatch(source -> source.useless);
     }
 
     boolean isEmpty() {
@@ -163,6 +177,7 @@ final class Sources {
     private void connect(Source source) {
         source.state = Source.State.CONNECTING;
         source.lastWord = "does not answer yet";
+        source.useless = false;
         WebServer web = source.web;
         if (web != null) {
             source.state = Source.State.TALKING;
@@ -184,6 +199,7 @@ final class Sources {
                 public void failed(WebSeed seed, String why, boolean forLong, Duration pause) {
                     context.runOnContext(_ -> {
                         if (!over && source.seed == seed) {
+                            source.useless = forLong;
                             source.failures += forLong ? MAX_RETRY_DOUBLINGS : 0;
                             source.nextTryNanos =
                                     Math.max(source.nextTryNanos, MachineDriver.nowNanos() + pause.toNanos());
@@ -196,8 +212,11 @@ final class Sources {
             return;
         }
         Contact contact = source.contact;
-        Future<PeerConnection> connecting =
-                contact != null ? endpoint.connect(contact) : endpoint.connect(Objects.requireNonNull(source.address));
+        Future<PeerConnection> connecting = contact != null
+                ? endpoint.connect(contact)
+                : source.stranger
+                        ? endpoint.connectAsGuest(Objects.requireNonNull(source.address))
+                        : endpoint.connect(Objects.requireNonNull(source.address));
         connecting
                 .compose(peer -> {
                     source.peer = peer;
@@ -212,7 +231,9 @@ final class Sources {
                 })
                 .onSuccess(stream -> talk(source, stream))
                 .onFailure(failure -> {
-                    if (!over) {
+                    if (over) {
+                        source.reset();
+                    } else {
                         apart(source, String.valueOf(failure.getMessage()));
                     }
                 });
@@ -221,6 +242,7 @@ final class Sources {
     private void talk(Source source, FrameStream stream) {
         if (over) {
             stream.reset();
+            source.reset();
             return;
         }
         source.state = Source.State.TALKING;

@@ -56,6 +56,7 @@ final class Catalog {
     /** What was here before the process: taken up, and told in one go. */
     void addAtStart(List<StoredFile> found) {
         found.stream().filter(file -> !file.metainfo().isProvisional()).forEach(this::take);
+        seeded.values().stream().filter(file -> !file.isWhole()).forEach(file -> register(file.metainfo));
         List<Metainfo> whole = wholeFiles().toList();
         int primary = 0;
         int last = -1;

@@ -14,6 +14,7 @@ import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -65,6 +66,7 @@ public sealed interface Local {
      * @param part how much of it is needed
      * @param size in bytes, which a pieces root does not prove; 0 if that is not known
      * @param folder where it will be moved to: if it lies there under its name, it need not travel; null if it stays in the store
+     * @param strangers a link's peers, which need not belong to the cluster
      */
     record FetchFile(
             Hash256 hash,
@@ -72,7 +74,13 @@ public sealed interface Local {
             List<Contact> hints,
             Part part,
             long size,
-            @Nullable Path folder) implements Local {
+            @Nullable Path folder,
+            List<Endpoint> strangers)
+            implements Local {
+        public FetchFile(Hash256 hash, String name, List<Contact> hints, Part part, long size, @Nullable Path folder) {
+            this(hash, name, hints, part, size, folder, List.of());
+        }
+
         public FetchFile(Hash256 hash, String name, List<Contact> hints, Part part) {
             this(hash, name, hints, part, 0, null);
         }
@@ -100,6 +108,9 @@ public sealed interface Local {
     /** How much of a file is needed. */
     sealed interface Part {
         record Whole() implements Part {}
+
+        /** All of it, with nobody waiting: the fetch pauses while another part of the file is asked for. */
+        record Rest() implements Part {}
 
         /** No piece: the fetch ends when the file is begun in the store. */
         record Metadata() implements Part {}

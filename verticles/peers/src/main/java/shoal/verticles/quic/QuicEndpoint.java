@@ -669,7 +669,9 @@ public final class QuicEndpoint implements Peers {
 
     Future<FrameStream> openStream(QuicPeer peer, StreamKind kind, Context owner) {
         Promise<FrameStream> opened = ((ContextInternal) owner).promise();
-        if (!peer.right().includes(Right.toServe(kind))) {
+        // A link's seeder is no member, and need not be: this side dialled it for that, and verifies every piece.
+        boolean asksStranger = kind == StreamKind.PIECES && peer.isGuest() && peer.isOutgoing();
+        if (!asksStranger && !peer.right().includes(Right.toServe(kind))) {
             opened.fail(new PeerRefusedException(
                     ErrorCode.NOT_ALLOWED,
                     peer + " lacks the right '" + Right.toServe(kind).text() + "'."));
