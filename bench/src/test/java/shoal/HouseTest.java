@@ -63,6 +63,7 @@ class HouseTest {
             "verticles.coordinator",
             "verticles.projector",
             "verticles.wake",
+            "verticles.link",
             "verticles.api");
 
     static {
@@ -249,6 +250,11 @@ class HouseTest {
                 "bridge.model.sampling");
         may("verticles.command", "codec.command", "codec.metainfo");
         may("verticles.guard", "codec.command");
+        may("verticles.link", "codec.metainfo");
+        may("verticles.cli", "codec.swarm");
+        may("verticles.launcher", "codec.metainfo");
+        may("verticles.swarm", "verticles.link", "verticles.store", "codec.metainfo");
+        may("verticles.demo", "codec.gguf");
         may("verticles.shardloader", "verticles.hub");
         may("bridge.vision", "bridge.kernel", "bridge.kernel.host", "bridge.model", "bridge.model.text");
         may("bridge.vision", "codec.base", "codec.gguf");

@@ -29,14 +29,27 @@ public sealed interface Command {
      * @param layers the shard's range, if who asks knows it
      * @param infoHash of the shard's file (or its pieces root), if who asks knows it; the coordinator always does
      * @param size of that file in bytes, which a pieces root does not prove; 0 if who asks does not know it
+     * @param link a magnet link with further sources of the file, or null
      */
     record LoadShard(
             int shardId,
             @Nullable String model,
             @Nullable LayerRange layers,
             @Nullable Hash256 infoHash,
-            long size) implements Command {
+            long size,
+            @Nullable String link)
+            implements Command {
         public static final String NAME = "LOAD_SHARD";
+        public static final int MAX_LINK_BYTES = 8192;
+
+        public LoadShard(
+                int shardId,
+                @Nullable String model,
+                @Nullable LayerRange layers,
+                @Nullable Hash256 infoHash,
+                long size) {
+            this(shardId, model, layers, infoHash, size, null);
+        }
 
         public LoadShard(int shardId, @Nullable String model, @Nullable LayerRange layers, @Nullable Hash256 infoHash) {
             this(shardId, model, layers, infoHash, 0);
@@ -45,6 +58,9 @@ public sealed interface Command {
         public LoadShard {
             requireRange("shard_id", shardId, 0, MAX_SHARD_ID);
             requireRange("size", size, 0, Long.MAX_VALUE);
+            if (link != null) {
+                requireText("link", link, MAX_LINK_BYTES);
+            }
             if (model != null) {
                 requireText("model", model, MAX_NAME_BYTES);
             }

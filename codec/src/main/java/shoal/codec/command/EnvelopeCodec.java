@@ -103,6 +103,9 @@ public final class EnvelopeCodec {
                 if (load.size() != 0) {
                     params.put("size", load.size());
                 }
+                if (load.link() != null) {
+                    params.put("link", load.link());
+                }
             }
             case Command.UnloadShard unload -> {
                 params.put("shard_id", unload.shardId());
@@ -484,7 +487,8 @@ public final class EnvelopeCodec {
                         params.textOrNull("model"),
                         params.layersOrNull("layers"),
                         params.hashOrNull("info_hash"),
-                        params.longOr("size", 0));
+                        params.longOr("size", 0),
+                        params.textOrNull("link"));
             case Command.UnloadShard.NAME ->
                 new Command.UnloadShard(
                         params.integer("shard_id"), params.layersOrNull("layers"), params.hashOrNull("info_hash"));

@@ -169,6 +169,7 @@ final class ArrivingModelTest {
         try (var bytes = new OnDemand(model);
                 LocalGenerator generator = bytes.generator(true);
                 var context = generator.openContext()) {
+            HeaderCheck.require(bytes.file);
             assertEquals(0, bytes.bytesOf("token_embd.weight"));
             bytes.waitsUntilCancelled = 25;
             assertEquals(List.of(), answer(generator, context).tokens());

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.membership.SwarmBook;
@@ -29,6 +30,9 @@ public final class LocalSwarm implements AutoCloseable {
     private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
     private final @Nullable SwarmBook book;
     private @Nullable Endpoint bootstrap;
+
+    /** The node fetches a link's header for the coordinators too. */
+    private @Nullable CommandBus node;
 
     /** @param directory gets one store for each role */
     public LocalSwarm(Path directory, String software) {
@@ -67,7 +71,13 @@ public final class LocalSwarm implements AutoCloseable {
         }
         settings.accept(reader);
         Path store = directory.resolve(name);
-        var process = new RoleProcess(reader.storeDirectory(store).read(), role, software, false, book);
+        Profile profile = reader.storeDirectory(store).read();
+        var process = new RoleProcess(profile, role, software, false, book);
+        if (role == Role.COORDINATOR
+                && node != null
+                && !profile.torrent().links().isEmpty()) {
+            process.fetchThrough(node);
+        }
         process.beforeVerticles(listener);
         running.put(process, Thread.ofPlatform().name(name).start(() -> {
             try {
@@ -77,6 +87,9 @@ public final class LocalSwarm implements AutoCloseable {
             }
         }));
         await(process.ready());
+        if (role == Role.NODE) {
+            node = process.running().bus();
+        }
         if (role == Role.RENDEZVOUS) {
             bootstrap = RunningNote.read(store).orElseThrow().quic();
         }

@@ -76,13 +76,14 @@ public final class RoleProcess {
     private volatile @Nullable Running running;
     private Consumer<CommandBus> beforeVerticles = _ -> {};
     private UnaryOperator<Peers> aroundComputing = UnaryOperator.identity();
+    private @Nullable CommandBus lender;
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
     private volatile @Nullable String api;
     private volatile @Nullable OwnTracker tracker;
 
     /** What further verticles of this process need. */
-    public record Running(QuicEndpoint peers, CommandBus bus, Profile profile) {
+    public record Running(QuicEndpoint peers, CommandBus bus, Profile profile, ShardStore store) {
         public void deploy(Deployable verticle) {
             await(peers.vertx().deployVerticle(verticle));
         }
@@ -182,6 +183,11 @@ public final class RoleProcess {
         beforeVerticles = listener;
     }
 
+    /** Has another role of this process fetch for this one, so that no byte comes or is stored twice. Call it before {@link #run}. */
+    void fetchThrough(CommandBus other) {
+        lender = other;
+    }
+
     /** Lets a test see what the stage and the projector are sent. Call it before {@link #run}. */
     void aroundComputing(UnaryOperator<Peers> decorator) {
         aroundComputing = decorator;
@@ -223,6 +229,7 @@ public final class RoleProcess {
             throw new ProfileException(
                     "a " + role.text() + " needs an address to know first. Pass --bootstrap HOST:PORT.");
         }
+        profile.links(); // A wrong link is refused before anything starts.
         var addresses = new OwnAddresses(profile);
         ClusterSecret secret = secret();
         Path directory = profile.store().directoryPath();
@@ -270,7 +277,7 @@ public final class RoleProcess {
         OwnTracker own =
                 role == Role.RENDEZVOUS && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
         tracker = own;
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own);
+        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, lender);
         verticles.all(aroundComputing.apply(quic)).forEach(now::deploy);
         if (own != null) {
             LOG.info("{}", own.describe());
@@ -323,7 +330,7 @@ public final class RoleProcess {
                 started,
                 identity,
                 settings(identity, secret, own == null ? addresses.withoutBus(welcome) : own.quic())));
-        var now = new Running(quic, bus, profile);
+        var now = new Running(quic, bus, profile, Objects.requireNonNull(store));
         running = now;
         var streams =
                 new EnvelopeStreams(quic, bus, profile.cluster().name(), joined == null ? _ -> false : joined::knows);

@@ -4,6 +4,7 @@ import io.vertx.core.Deployable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,11 +12,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.command.CommandVerticle;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
@@ -26,6 +30,7 @@ import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -44,6 +49,7 @@ import shoal.verticles.wake.WakeVerticle;
  * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
  * @param book null in a cluster without invitations
  * @param tracker null unless this is a rendezvous with tracker.enabled
+ * @param lender the bus of another role in this process that fetches for this one, into its own store; null to fetch here
  */
 record RoleVerticles(
         Profile profile,
@@ -55,12 +61,13 @@ record RoleVerticles(
         @Nullable StageHost stages,
         @Nullable SwarmBook book,
         SavedTable table,
-        @Nullable OwnTracker tracker) {
+        @Nullable OwnTracker tracker,
+        @Nullable CommandBus lender) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
     /** In the order in which they start. @param computing the network as the stage and the projector see it */
-    List<Deployable> all(Peers computing) {
+    List<Deployable> all(Peers computing) throws IOException {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
         all.add(new WakeVerticle(quic, bus, profile, role));
@@ -83,13 +90,7 @@ record RoleVerticles(
         if (role == Role.RENDEZVOUS) { // where nobody may push, it says which key would have to be allowed
             all.add(new PushVerticle(quic, files, bus, profile));
         }
-        if (role != Role.RENDEZVOUS) {
-            all.add(new PieceFetcherVerticle(quic, files, bus, profile, bootstrap));
-        }
-        if (profile.torrent().isPublic() || tracker != null) {
-            all.add(new TorrentVerticle(files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
-                    .generatingWith(new SwarmGenerator(quic, bus, profile)));
-        }
+        all.addAll(fetching());
         if (stages != null) {
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files));
@@ -101,6 +102,34 @@ record RoleVerticles(
         }
         if (role == Role.COORDINATOR) {
             all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile)));
+        }
+        return all;
+    }
+
+    /** What brings files here, and what speaks with torrent clients. */
+    private List<Deployable> fetching() throws IOException {
+        if (lender != null) {
+            bus.answerLocally(Addresses.FETCH, wish -> lender.ask(Addresses.FETCH, wish));
+            bus.answerLocally(Addresses.OPEN_TORRENT, wish -> lender.ask(Addresses.OPEN_TORRENT, wish));
+            return List.of();
+        }
+        List<TorrentLink> links = profile.links();
+        var all = new ArrayList<Deployable>();
+        if (role != Role.RENDEZVOUS || !links.isEmpty()) {
+            all.add(new PieceFetcherVerticle(quic, files, bus, profile, profile.bootstrapEndpoints()).alsoFrom(links));
+        }
+        if (!links.isEmpty() || profile.torrent().isPublic() || tracker != null) {
+            all.add(new TorrentVerticle(files, bus, profile, tracker == null ? List.of() : tracker.forSeeder())
+                    .generatingWith(new SwarmGenerator(quic, bus, profile)));
+        }
+        if (!links.isEmpty() && role != Role.COORDINATOR) {
+            all.add(new LinkVerticle(
+                    bus, links, role == Role.RENDEZVOUS ? new LinkVerticle.Completion(Duration.ZERO, _ -> {}) : null));
+        }
+        for (TorrentLink link : links) {
+            if (!profile.torrent().isPublic() && !link.trackers().isEmpty() && Links.needsPublic(link)) {
+                LOG.warn("{} is looked for in the cluster alone. {}", link, Links.publicRemedy(link));
+            }
         }
         return all;
     }

@@ -24,6 +24,8 @@ import shoal.verticles.peer.Reach;
 
 /** Starts the roles of one machine with what they share: the user's keys, the swarm's cluster, and its relays. */
 final class MachineRoles implements AutoCloseable {
+    static final String NODE_STORE = "node";
+
     private static final int MEMBER_RELAYS = 3;
 
     private final MachineSettings settings;
@@ -50,19 +52,25 @@ final class MachineRoles implements AutoCloseable {
     }
 
     RoleProcess startRendezvous(int port, Consumer<ProfileReader> keys) throws IOException, InterruptedException {
-        return start(Role.RENDEZVOUS, "rendezvous", port, keys, links::learnFrom);
+        // The node fetches the models that arrive.
+        return start(
+                Role.RENDEZVOUS,
+                "rendezvous",
+                port,
+                keys.andThen(reader -> reader.set("torrent.links=")),
+                links::learnFrom);
     }
 
     /** @param listener gets the node's bus before anybody can give it work */
     RoleProcess startNode(Consumer<ProfileReader> keys, Consumer<CommandBus> listener)
             throws IOException, InterruptedException {
-        return start(Role.NODE, "node", settings.nodePort(book.machine()), keys, listener);
+        return start(Role.NODE, NODE_STORE, settings.nodePort(book.machine()), keys, listener);
     }
 
     void startCoordinator(String model, Consumer<ProfileReader> keys) throws IOException, InterruptedException {
         boolean servesUser = book.isOwner() && coordinators.isEmpty();
         Consumer<ProfileReader> own = reader -> {
-            reader.option("MODEL", "coordinator.model", model);
+            reader.option("MODEL", "coordinator.model", model).set("torrent.links=");
             if (!servesUser) {
                 reader.set("api.host=127.0.0.1").set("api.port=0"); // Requests are forwarded to it.
             }
@@ -90,6 +98,7 @@ final class MachineRoles implements AutoCloseable {
         Consumer<ProfileReader> common = reader -> reader.option(
                         "--listen-addr", "quic.host", shared.quic().host())
                 .set("quic.port=" + port)
+                .set("torrent.port=" + (running.isEmpty() ? shared.torrent().port() : 0)) // Only one role can have it.
                 .option("--advertise-addr", "quic.advertise", told)
                 .option("the roster", "cluster.name", book.roster().charter().cluster())
                 .set("cluster.eventBus=" + (book.isOwner() && shared.cluster().eventBus()))

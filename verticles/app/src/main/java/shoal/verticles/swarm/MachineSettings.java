@@ -35,6 +35,26 @@ public record MachineSettings(Path store, String software, String machineName, C
         return reader.read();
     }
 
+    /** The same with torrent.public. */
+    public MachineSettings inPublic() {
+        return new MachineSettings(
+                store, software, machineName, keys.andThen(reader -> reader.set("torrent.public=true")));
+    }
+
+    /** The store of the machine's node, where a link's model is fetched to. */
+    public Path nodeStore() {
+        return store.resolve(MachineRoles.NODE_STORE);
+    }
+
+    /** @throws ProfileException if the swarm is private and this machine would announce its models */
+    public void requireFits(boolean isPrivate, String remedy) {
+        if (isPrivate && profile().torrent().isPublic()) {
+            throw new ProfileException(
+                    "the swarm is private, and --public would tell trackers and the Mainline DHT its address and models. "
+                            + remedy);
+        }
+    }
+
     /** Where others are told to reach a role that listens on this port. */
     public List<Endpoint> addresses(int port) throws IOException {
         Profile profile = profile();

@@ -38,6 +38,7 @@ public final class MemberMachine implements AutoCloseable {
      */
     public @Nullable String start(Consumer<CommandBus> listener, Runnable mirrored)
             throws IOException, InterruptedException {
+        requireFits();
         Profile shared = settings.profile();
         boolean reachable =
                 book.roster().member(book.machine()).filter(Member::reachable).isPresent();
@@ -83,11 +84,16 @@ public final class MemberMachine implements AutoCloseable {
      */
     public boolean run() throws IOException, InterruptedException {
         while (book.right() != Right.GUEST) {
+            requireFits();
             standBy(book.roster().charter());
             roles.awaitChange();
         }
         book.end();
         return departure.await();
+    }
+
+    private void requireFits() {
+        settings.requireFits(book.roster().charter().isPrivate(), "Start shoal join without it.");
     }
 
     /** Starts and ends the coordinators. The size tells a model from another one of the same name. */

@@ -3,6 +3,7 @@ package shoal.verticles.swarm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +27,12 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.launcher.RoleProcess;
+import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
 
 /** What {@code shoal up} runs: a rendezvous, a node, and a coordinator for each model. */
 public final class OwnerMachine implements AutoCloseable {
@@ -36,6 +41,9 @@ public final class OwnerMachine implements AutoCloseable {
 
     private static final int MEASURED_TOKENS = 48;
 
+    /** The coordinator has so long to place layers here, before the rest of an arriving model is asked for. */
+    private static final Duration LAYERS_FIRST = Duration.ofSeconds(3);
+
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineRoles roles;
@@ -43,6 +51,8 @@ public final class OwnerMachine implements AutoCloseable {
     private @Nullable RoleProcess rendezvous;
 
     private @Nullable SwarmView view;
+    private @Nullable ShardStore nodeStore;
+    private List<ArrivingFile> arriving = List.of();
 
     public OwnerMachine(MachineSettings settings, SwarmBook book) {
         this.settings = settings;
@@ -53,21 +63,44 @@ public final class OwnerMachine implements AutoCloseable {
     /**
      * @param seeds the folder with the files of the charter's models
      * @param projectors the name of a model's projector in it, by the model's name
+     * @param coming the charter's models that are not in that folder yet
+     * @param arrived is called with each of these and its file once that is whole
      * @param mapsPort whether to ask the router for a port
      */
-    public void start(Path seeds, Map<String, String> projectors, boolean mapsPort)
+    public void start(
+            Path seeds,
+            Map<String, String> projectors,
+            List<ArrivingFile> coming,
+            BiConsumer<ArrivingFile, Path> arrived,
+            boolean mapsPort)
             throws IOException, InterruptedException {
         startRendezvous(seeds, mapsPort);
         List<String> lookIn = Stream.concat(Stream.of(seeds.toString()), settings.profile().store().lookIn().stream())
                 .toList();
-        RoleProcess.Running node = roles.startNode(reader -> reader.option("MODEL", "store.lookIn", lookIn), _ -> {})
+        List<String> links = Stream.concat(
+                        coming.stream().map(file -> file.link().toMagnet()),
+                        settings.profile().torrent().links().stream())
+                .toList();
+        RoleProcess.Running node = roles.startNode(
+                        reader ->
+                                reader.option("MODEL", "store.lookIn", lookIn).option("MODEL", "torrent.links", links),
+                        _ -> {})
                 .running();
+        nodeStore = node.store();
+        arriving = List.copyOf(coming);
         Roster roster = book.roster();
         List<String> ownIds = ownIds(roster.charter().models().size());
         for (String model : roster.charter().models()) {
             roles.startCoordinator(model, reader -> {
                 reader.option("--mmproj", "coordinator.mmproj", projectors.getOrDefault(model, ProjectorNames.NONE));
                 reader.option("--tracker", "torrent.trackers", trackersOfPage());
+                reader.option(
+                        "MODEL",
+                        "torrent.links",
+                        coming.stream()
+                                .filter(file -> file.name().equals(model))
+                                .map(file -> file.link().toMagnet())
+                                .toList());
                 if (roster.standby().isPresent()) {
                     reader.set("coordinator.standby=true"); // The standby may be in the middle of answers.
                 }
@@ -75,6 +108,10 @@ public final class OwnerMachine implements AutoCloseable {
                     reader.option("--private", "coordinator.privateNodes", ownIds);
                 }
             });
+        }
+        for (ArrivingFile file : coming) {
+            var completion = new LinkVerticle.Completion(LAYERS_FIRST, whole -> arrived.accept(file, whole.path()));
+            node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
         }
         view = new SwarmView(node, book, page());
         node.deploy(new OrderDesk(node, book, view, new Departure()));
@@ -135,6 +172,19 @@ public final class OwnerMachine implements AutoCloseable {
             ids.add(Identity.loadOrCreate(key).nodeId().toHex());
         }
         return ids;
+    }
+
+    /** The models that were not whole at the start. */
+    public List<ArrivingFile> arriving() {
+        return arriving;
+    }
+
+    /** How many bytes of one of them are here. */
+    public long verifiedBytes(ArrivingFile file) {
+        return Objects.requireNonNull(nodeStore, "it has not started")
+                .find(file.root())
+                .map(StoredFile::heldBytes)
+                .orElse(0L);
     }
 
     public String page() {

@@ -1,10 +1,12 @@
 package shoal.verticles.config;
 
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -394,5 +396,18 @@ public record Profile(
                     }
                 })
                 .toList();
+    }
+
+    /** The links of {@code torrent.links}, after the one that {@code coordinator.model} may be. It reads .torrent files, so it blocks. */
+    public List<TorrentLink> links() throws IOException {
+        var links = new ArrayList<TorrentLink>();
+        String model = coordinator.model();
+        if (model != null && Links.isMeant(model)) {
+            links.add(Links.read(model));
+        }
+        for (String text : torrent.links()) {
+            links.add(Links.read(text));
+        }
+        return links;
     }
 }

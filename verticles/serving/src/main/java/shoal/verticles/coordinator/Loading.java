@@ -38,9 +38,11 @@ final class Loading {
     private final CommandBus bus;
     private final Commands commands;
     private final Members members;
+    private final ModelFinder finder;
     private final Map<Standing.Spare, Runnable> firstLayers = new HashMap<>();
 
-    Loading(Peers endpoint, CommandBus bus, Commands commands, Members members) {
+    Loading(Peers endpoint, CommandBus bus, Commands commands, Members members, ModelFinder finder) {
+        this.finder = finder;
         this.endpoint = endpoint;
         this.bus = bus;
         this.commands = commands;
@@ -76,7 +78,8 @@ final class Loading {
         ModelManifest.Shard file = model.manifest().shardOfLayer(wish.layers().first());
         int shard = model.isUnsplit() ? wish.shard() : file.index();
         NodeId node = wish.node();
-        var load = new Command.LoadShard(shard, model.name(), wish.layers(), file.piecesRoot(), model.fileSize(file));
+        var load = new Command.LoadShard(
+                shard, model.name(), wish.layers(), file.piecesRoot(), model.fileSize(file), finder.linkForNodes());
         bus.tell(
                 Addresses.MILESTONE,
                 new Local.Reached(

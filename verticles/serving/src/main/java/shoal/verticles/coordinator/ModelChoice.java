@@ -105,7 +105,7 @@ final class ModelChoice {
         return file.infoHash().toHex().equals(hash) || file.piecesRoot().toHex().equals(hash);
     }
 
-    private static boolean isCalled(Frame.FileEntry file, String wanted) {
+    static boolean isCalled(Frame.FileEntry file, String wanted) {
         String joined = SplitSet.joinedName(file.name());
         return hasHash(file, wanted) || isCalled(file.name(), wanted) || joined != null && isCalled(joined, wanted);
     }

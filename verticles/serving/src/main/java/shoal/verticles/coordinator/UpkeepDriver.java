@@ -88,7 +88,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
         finder = new ModelFinder(vertx, endpoint, bus, profile);
         watch = new Watch(vertx, endpoint, upkeep::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
-        loading = new Loading(endpoint, bus, commands, members);
+        loading = new Loading(endpoint, bus, commands, members, finder);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 

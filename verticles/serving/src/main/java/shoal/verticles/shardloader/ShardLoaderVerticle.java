@@ -35,6 +35,7 @@ import shoal.codec.gguf.LayerBytes;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -211,6 +212,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** The file is fetched and its layers are opened meanwhile; what can't be opened fails at once. */
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
+        List<Endpoint> strangers = openLink(command.link());
         Context context = vertx.getOrCreateContext();
         var shard =
                 new ComingShard(command, hash, name, () -> context.runOnContext(_ -> tellUsable(command.shardId())));
@@ -224,7 +226,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             }
         });
         Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(layers);
-        var wish = new Local.FetchFile(shard.hash, shard.name, List.of(), part, command.size(), null);
+        var wish = new Local.FetchFile(shard.hash, shard.name, List.of(), part, command.size(), null, strangers);
         bus.ask(Addresses.FETCH, wish)
                 .onSuccess(_ -> {
                     shard.meter.whole();
@@ -244,6 +246,22 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .onSuccess(ready::tryComplete)
                 .onFailure(ready::tryFail);
         return ready.future().onComplete(_ -> coming.remove(command.shardId(), shard));
+    }
+
+    /**
+     * Returns the Shoal peers of a coordinator's link. Its web seeds, trackers and torrent clients are used only with torrent.public:
+     * without that, no command makes this machine send requests to a web server.
+     */
+    private List<Endpoint> openLink(@Nullable String text) {
+        if (text == null) {
+            return List.of();
+        }
+        TorrentLink link = TorrentLink.parseMagnet(text);
+        if (profile.torrent().isPublic()) {
+            bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link))
+                    .onFailure(failure -> LOG.warn("[LOAD_SHARD] {}", failure.getMessage()));
+        }
+        return link.peers();
     }
 
     /** A file that is wanted has begun to come: its layers are opened as they do, on a thread that may wait. */

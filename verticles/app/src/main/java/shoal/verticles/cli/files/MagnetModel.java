@@ -1,22 +1,35 @@
 package shoal.verticles.cli.files;
 
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.HeaderCheck;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Presence;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.metainfo.MagnetLink;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.ShardKeys;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
@@ -25,35 +38,37 @@ import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.StoredFile;
+import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.web.WebClient;
 
-/** Turns a magnet link into a file: one that this machine has already, or else a download into the store. */
+/** Turns a magnet link or a torrent into a model: one that this machine has already, or else a download into a store. */
 final class MagnetModel {
-    private final MagnetLink link;
-    private final List<String> webSeeds;
+    private final TorrentLink link;
     private final String name;
     private final Map<String, String> environment;
+    private final LinkAccess access;
+    private final TransferProgress progress;
+    private final List<Path> others = new ArrayList<>();
 
-    MagnetModel(String text, Map<String, String> environment) {
+    MagnetModel(TorrentLink link, Map<String, String> environment, LinkAccess access, TransferProgress progress) {
+        this.link = link;
         this.environment = environment;
-        link = MagnetLink.parse(text);
-        webSeeds = MagnetLink.webSeeds(text).stream()
-                .limit(FetchCommand.MAX_WEB_SEEDS)
-                .map(URI::toString)
-                .toList();
-        name = Objects.requireNonNullElse(
-                FetchCommand.target(link).name(), link.infoHash().hash().toShortHex());
+        this.access = access;
+        this.progress = progress;
+        String label = link.name();
+        name = label != null && Metainfo.isName(label) ? label : link.hashText().substring(0, 8);
     }
 
-    Path resolve(TransferProgress progress) throws IOException {
+    /**
+     * @param store where it is fetched to; null for the default one
+     * @param early whether to return as soon as the header is here, where the model allows that
+     */
+    FoundModel find(@Nullable Path store, boolean early) throws IOException {
         StoredModels stored = StoredModels.of(environment);
-        Path store = stored.writable();
-        var others = new ArrayList<Path>();
-        for (StoreCatalog.Item item : stored.items()) {
-            if (item.isWhole()
-                    && (item.metainfo().infoHash().equals(link.infoHash())
-                            || item.metainfo().named(name).infoHash().equals(link.infoHash()))) {
-                return item.path();
+        for (StoreCatalog.Item item : stored.itemsWithSwarms()) {
+            if (item.isWhole() && isMeant(item.metainfo())) {
+                return new FoundModel(item.path());
             }
             if (item.isWhole()) {
                 others.add(item.path());
@@ -61,48 +76,128 @@ final class MagnetModel {
         }
         others.addAll(GgufListing.flat(Path.of("").toAbsolutePath()).files().keySet());
         others.addAll(new ModelLibraries(environment).files());
+        Path directory = store == null ? stored.writable() : store;
+        if (Links.needsPublic(link) && !access.isPublic()) {
+            try {
+                return fetch(directory, access.settings().set("torrent.stallSeconds=1"), false);
+            } catch (CommandBus.LocalFailure notHere) {
+                progress.endLine();
+                access.requirePublic(link);
+            }
+        }
+        if (access.isPublic() && !access.isGranted()) {
+            progress.remark(Links.WHAT_OTHERS_SEE);
+        }
+        return fetch(directory, access.settings(), early);
+    }
 
+    private List<Hash256> hashes() {
+        InfoHash v2Hash = link.v2Hash();
+        return Stream.of(link.shoalHash(), v2Hash == null ? null : v2Hash.hash())
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    /** The hash of a split set's first part says nothing about the other parts. */
+    private boolean isMeant(Metainfo file) {
+        return SplitSet.joinedName(file.name()) == null
+                && Stream.of(
+                                file.piecesRoot(),
+                                file.infoHash().hash(),
+                                file.named(name).infoHash().hash())
+                        .anyMatch(hashes()::contains);
+    }
+
+    private FoundModel fetch(Path store, ProfileReader settings, boolean early) throws IOException {
         String secret = environment.getOrDefault("SHOAL_SECRET_FILE", "").strip();
-        var settings = new ProfileReader();
-        settings.option("ws=", "torrent.webSeeds", webSeeds);
-        try (CommandPeer peer = CommandPeer.open(store, null, secret.isEmpty() ? null : Home.path(secret), settings)) {
-            identify(peer.store, others);
-            return fetch(peer, others, progress);
+        CommandPeer peer = CommandPeer.open(store, null, secret.isEmpty() ? null : Home.path(secret), settings);
+        FoundModel found = null;
+        try {
+            identify(peer.store);
+            found = fetch(peer, early);
+            return found;
+        } finally {
+            if (found == null || found.arrival() == null) {
+                peer.close();
+            }
         }
     }
 
     /** Takes the metadata from a copy, so that the link works when its peers are gone. Only a link without sources has all files hashed. */
-    private void identify(ShardStore store, List<Path> others) throws IOException {
-        boolean alone = link.peers().isEmpty() && webSeeds.isEmpty();
-        List<Path> likely = others.stream()
-                .filter(file -> alone || file.toString().endsWith(name))
-                .toList();
-        Optional<Metainfo> found = new LookIn(store, List.of(), () -> likely)
-                .identify(link.infoHash().hash(), name);
-        if (found.isPresent()) {
-            store.begin(found.get(), 0);
-        } else if (alone) {
-            throw new MalformedException(
-                    name
-                            + " is not on this machine, and the link names no peer (x.pe=) or web seed (ws=). Put the whole link in quotes, or add &x.pe=HOST:PORT.");
+    private void identify(ShardStore store) throws IOException {
+        if (link.info() != null) {
+            store.torrents().remember(link);
+        }
+        if (!hashes().isEmpty()) {
+            List<Path> likely = others.stream()
+                    .filter(file -> Links.needsPublic(link) || file.toString().endsWith(name))
+                    .toList();
+            Optional<Metainfo> found = new LookIn(store, List.of(), () -> likely).identify(hashes().getFirst(), name);
+            if (found.isPresent()) {
+                store.begin(found.get(), 0);
+            }
         }
     }
 
-    private Path fetch(CommandPeer peer, List<Path> others, TransferProgress progress) {
-        peer.bus.listen(
-                Addresses.FETCH_PROGRESS,
-                now -> progress.tell(
-                        ErrorLine.printable(now.name()),
-                        now.verifiedBytes(),
-                        now.size(),
-                        FetchCommand.bytes(now.bytesBySource())));
-        peer.vertx.setTimer(
+    private FoundModel fetch(CommandPeer peer, boolean early) throws IOException {
+        ConsoleLog.onlyWarnings(TorrentVerticle.class.getPackageName());
+        long quiet = peer.vertx.setTimer(
                 FetchCommand.QUIET_MILLIS,
-                _ -> progress.tellIfIdle("Nothing of the model has arrived yet. Ctrl-C ends the wait."));
+                _ -> progress.tellIfIdle("The model's header has not arrived yet. Ctrl-C ends the wait."));
         var web = new WebClient(environment, new HubToken(environment));
         Blocking.await(peer.deploy(new PieceFetcherVerticle(
-                peer.endpoint, peer.store, peer.bus, peer.profile, link.peers(), web, () -> others)));
-        var wish = new Local.FetchFile(link.infoHash().hash(), name, List.of());
-        return Blocking.await(peer.bus.ask(Addresses.FETCH, wish)).path();
+                        peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
+                .alsoFrom(List.of(link))));
+        Blocking.await(peer.deploy(TorrentVerticle.forLinks(peer.store, peer.bus, peer.profile)));
+        List<Metainfo> files = Blocking.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        Metainfo first = files.getFirst();
+        if (early && !first.isProvisional()) {
+            Gguf header = header(peer, first);
+            StoredFile here = peer.store.find(first.piecesRoot()).orElseThrow();
+            if (files.size() == 1 && !here.isWhole()) {
+                peer.vertx.cancelTimer(quiet);
+                return new FoundModel(new ModelArrival(peer, here, header, link.withShoalHash(first.piecesRoot())));
+            }
+        }
+        if (early
+                && files.stream()
+                        .anyMatch(file -> !peer.store
+                                .find(file.piecesRoot())
+                                .map(StoredFile::isWhole)
+                                .orElse(false))) {
+            System.err.println(
+                    first.isProvisional()
+                            ? "This torrent has only SHA-1 hashes, so its file is fetched and confirmed whole before it is used."
+                            : "This model has " + files.size()
+                                    + " parts, so they are fetched whole before it is used.");
+        }
+        peer.bus.listen(
+                Addresses.FETCH_PROGRESS,
+                now -> progress.tell(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size(), Map.of()));
+        List<Path> paths = files.stream()
+                .map(file -> ask(peer, file, new Local.Part.Whole()).path())
+                .toList();
+        return new FoundModel(paths.getFirst());
+    }
+
+    /** @throws MalformedException if it is no model that can run here */
+    private static Gguf header(CommandPeer peer, Metainfo file) throws IOException {
+        try (ModelFile start =
+                ModelFile.openSparse(ask(peer, file, new Local.Part.Header()).path(), Presence.ALL)) {
+            Architectures.config(start.header());
+            boolean isPart = SplitSet.joinedName(file.name()) != null
+                    || start.header().metadata().keySet().stream().anyMatch(key -> key.startsWith(ShardKeys.PREFIX));
+            if (!isPart) {
+                HeaderCheck.require(start);
+            }
+            return start.header();
+        } catch (MalformedException unusable) {
+            throw new MalformedException(file.name() + ": " + unusable.getMessage(), unusable);
+        }
+    }
+
+    private static Local.FileFetched ask(CommandPeer peer, Metainfo file, Local.Part part) {
+        return Blocking.await(
+                peer.bus.ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
     }
 }

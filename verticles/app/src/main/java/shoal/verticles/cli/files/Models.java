@@ -10,9 +10,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
 import shoal.codec.gguf.SplitSet;
-import shoal.codec.metainfo.MagnetLink;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
+import shoal.verticles.config.Links;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
@@ -22,19 +22,21 @@ public final class Models {
     /** The help text of an option that takes a model. */
     public static final String HELP =
             "A GGUF file, a folder or hf.co/OWNER/REPO (both may end in a type such as :Q4_K_M),"
-                    + " a file's web address, a magnet link, or a name from 'shoal ls --all'.";
+                    + " a file's web address, a magnet link, a .torrent file, or a name from 'shoal ls --all'.";
 
     private Models() {}
 
-    /** As {@link ModelResolver#resolve}, and also for web addresses, magnet links and names in the store. */
+    /** As {@link ModelResolver#resolve}, and also for web addresses, magnet links, torrents and names in the store. */
     public static Path resolve(String name) throws IOException {
         return resolve(name, System.getenv());
     }
 
     static Path resolve(String name, Map<String, String> environment) throws IOException {
         try (var display = new Display()) {
-            if (MagnetLink.isMeant(name)) {
-                return new MagnetModel(name, environment).resolve(display.bar);
+            if (Links.isMeant(name)) {
+                return new MagnetModel(Links.read(name), environment, LinkAccess.usual(), display.bar)
+                        .find(null, false)
+                        .path();
             }
             var resolver = new ModelResolver(environment, display);
             if (resolver.isElsewhere(name)) {
@@ -43,6 +45,22 @@ public final class Models {
             boolean mayBeStored = !name.contains("/") && !new File(name).exists();
             Path stored = mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
             return stored != null ? stored : resolver.resolve(name);
+        }
+    }
+
+    /** As {@link #resolve}, but a link's model is returned as soon as its header is here. */
+    public static FoundModel find(String name, LinkOptions options) throws IOException {
+        return find(name, System.getenv(), options.access(), null);
+    }
+
+    /** @param store where a link's model is fetched to; null for the default one */
+    public static FoundModel find(String name, Map<String, String> environment, LinkAccess access, @Nullable Path store)
+            throws IOException {
+        if (!Links.isMeant(name)) {
+            return new FoundModel(resolve(name, environment));
+        }
+        try (var display = new Display()) {
+            return new MagnetModel(Links.read(name), environment, access, display.bar).find(store, true);
         }
     }
 
@@ -70,7 +88,7 @@ public final class Models {
     public static List<Path> projectors(String name, Path model) throws IOException {
         try (var display = new Display()) {
             var resolver = new ModelResolver(System.getenv(), display);
-            return MagnetLink.isMeant(name) || resolver.isElsewhere(name)
+            return Links.isMeant(name) || resolver.isElsewhere(name)
                     ? ModelResolver.projectorsBeside(model)
                     : resolver.projectors(name, model);
         }

@@ -32,6 +32,18 @@ record StoredModels(Path root) {
         return items;
     }
 
+    /** Also what the nodes of {@code up} and {@code join} hold. */
+    List<StoreCatalog.Item> itemsWithSwarms() throws IOException {
+        var items = new ArrayList<>(items());
+        for (String swarm : List.of("up", "join")) {
+            Path node = root.resolve(swarm).resolve("node");
+            if (Files.isDirectory(node)) {
+                items.addAll(catalog(node).items());
+            }
+        }
+        return items;
+    }
+
     /** The store to download into: the default one, or one below it while a node has that open. */
     Path writable() throws IOException {
         return Files.isDirectory(root) && !catalog(root).openIn().isEmpty() ? root.resolve("fetched") : root;

@@ -93,7 +93,7 @@ public final class TorrentCommand implements Callable<Integer> {
     }
 
     /** One pass over a file. @throws IOException in one line if it is missing, no file, or empty */
-    static Metainfo hash(Path file) throws IOException {
+    public static Metainfo hash(Path file) throws IOException {
         if (!Files.exists(file)) {
             throw new NoSuchFileException(file.toString());
         }

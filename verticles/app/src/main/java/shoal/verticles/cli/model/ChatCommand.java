@@ -34,6 +34,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.launcher.Signals;
@@ -100,6 +102,10 @@ public final class ChatCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ProjectorOptions projectorOptions;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private LinkOptions linkOptions;
+
     @Option(
             names = "--picture-tokens",
             paramLabel = "N",
@@ -120,8 +126,9 @@ public final class ChatCommand implements Callable<Integer> {
         Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
         Sampling asked = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
-        Path model = Models.resolve(modelName);
-        try (LocalModel local = computeOptions.open(model, (_, _) -> tokens);
+        try (FoundModel model = Models.find(modelName, linkOptions);
+                var display = new ArrivalDisplay(model);
+                LocalModel local = computeOptions.open(model, (_, _) -> tokens);
                 Drafter drafter = draftOptions.open(
                         local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
@@ -130,10 +137,10 @@ public final class ChatCommand implements Callable<Integer> {
                 format = ChatPrompt.of(local.header(), source)
                         .format(local.generator().tokenizer());
             } catch (RuntimeException failure) {
-                throw LocalModel.inFile(template == null ? model : template, failure);
+                throw LocalModel.inFile(template == null ? model.label() : template, failure);
             }
             var pictures = new ChatPictures(
-                    () -> projectorOptions.find(modelName, model),
+                    () -> projectorOptions.find(modelName, model.path()),
                     PictureInput.of(local.header()),
                     computeOptions.threads(),
                     pictureTokens);
@@ -141,6 +148,7 @@ public final class ChatCommand implements Callable<Integer> {
                 pictures.projector();
             }
             boolean handled = Signals.on("INT", () -> interrupted.set(true));
+            display.cancelWhen(interrupted::get);
             if (!json) {
                 System.err.println("/help tells what there is; "
                         + (handled ? "Ctrl-C stops a reply, " : "")
@@ -148,10 +156,17 @@ public final class ChatCommand implements Callable<Integer> {
             }
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
             Sampling sampling = samplingOptions.withRecommended(asked, local.header());
-            var conversation =
-                    new Conversation(local.generator(), context, contextLength, format, sampling, drafter, pictures);
+            var conversation = new Conversation(
+                    local.generator(), context, contextLength, format, sampling, drafter, pictures, display);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
+                display.showIn(in);
                 converse(conversation, in);
+            }
+            if (ChatInput.isTyped()) {
+                display.leave();
+            } else {
+                interrupted.set(false);
+                display.finish();
             }
         }
         return CommandLine.ExitCode.OK;
@@ -238,7 +253,11 @@ public final class ChatCommand implements Callable<Integer> {
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
         private final ChatPictures pictures;
+        private final ArrivalDisplay display;
         private long seed;
+
+        /** A reply that was stopped before its first token. The next question drops it, or the model would copy the silence. */
+        private @Nullable Map<String, Object> stoppedEmpty;
 
         Conversation(
                 LocalGenerator generator,
@@ -247,7 +266,9 @@ public final class ChatCommand implements Callable<Integer> {
                 ChatFormat format,
                 Sampling sampling,
                 @Nullable Drafter drafter,
-                ChatPictures pictures) {
+                ChatPictures pictures,
+                ArrivalDisplay display) {
+            this.display = display;
             this.pictures = pictures;
             this.generator = generator;
             this.context = context;
@@ -313,6 +334,9 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         void ask(String question) {
+            if (!messages.isEmpty() && messages.getLast() == stoppedEmpty) {
+                messages.subList(messages.size() - 2, messages.size()).clear();
+            }
             messages.add(ChatPrompt.message("user", question));
             try {
                 PicturePrompt prompt = pictures.prompt(format, messages, generator.tokenizer());
@@ -345,9 +369,11 @@ public final class ChatCommand implements Callable<Integer> {
                     drafter,
                     false);
             interrupted.set(false);
+            display.waiting();
             Generation generation = generator.generate(request, context, new LocalGenerator.Listener() {
                 @Override
                 public void token(LocalGenerator.Token token) {
+                    display.token();
                     reply.add(decoder.next(token.id()));
                     logprobs.add(Logprobs.entry(generator.tokenizer(), token.id(), token.logprob(), token.top()));
                 }
@@ -357,8 +383,13 @@ public final class ChatCommand implements Callable<Integer> {
                     return !interrupted.get();
                 }
             });
+            display.waited();
             reply.add(decoder.end());
             messages.add(reply.message());
+            if (generation.stop() == Generation.Stop.CANCELLED
+                    && generation.tokens().isEmpty()) {
+                stoppedEmpty = messages.getLast();
+            }
             tell(generation, logprobs, room);
         }
 

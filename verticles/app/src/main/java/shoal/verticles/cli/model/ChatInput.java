@@ -10,6 +10,7 @@ import org.jline.reader.LineReader;
 import org.jline.reader.LineReaderBuilder;
 import org.jline.reader.UserInterruptException;
 import org.jline.reader.impl.DefaultParser;
+import org.jline.reader.impl.LineReaderImpl;
 import org.jline.reader.impl.completer.StringsCompleter;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
@@ -21,12 +22,19 @@ interface ChatInput extends AutoCloseable {
     /** @return the next line without its end, or null at the end of all */
     @Nullable String line(String sign) throws IOException;
 
+    /** Shows a few characters before the sign, also while a line is typed. Any thread may call it. */
+    default void status(String text) {}
+
     @Override
     void close();
 
+    static boolean isTyped() {
+        return System.console() != null && System.console().isTerminal();
+    }
+
     /** The terminal, where there is one; else standard input, without signs. @param commands that the tabulator completes */
     static ChatInput open(List<String> commands) {
-        if (System.console() != null && System.console().isTerminal()) {
+        if (isTyped()) {
             try {
                 return new Edited(TerminalBuilder.builder().dumb(false).build(), commands);
             } catch (IOException | IllegalStateException noTerminal) {
@@ -39,14 +47,16 @@ interface ChatInput extends AutoCloseable {
     /** Lines that can be edited and called back. */
     final class Edited implements ChatInput {
         private final Terminal terminal;
-        private final LineReader reader;
+        private final LineReaderImpl reader;
+        private volatile String status = "";
+        private volatile String sign = "";
 
         Edited(Terminal terminal, List<String> commands) {
             this.terminal = terminal;
             var whole = new DefaultParser();
             whole.setEscapeChars(null); // backslashes and quotes are text here
             whole.setQuoteChars(null);
-            reader = LineReaderBuilder.builder()
+            reader = (LineReaderImpl) LineReaderBuilder.builder()
                     .terminal(terminal)
                     .parser(whole)
                     .completer(new StringsCompleter(commands))
@@ -55,10 +65,32 @@ interface ChatInput extends AutoCloseable {
         }
 
         @Override
-        public @Nullable String line(String sign) {
+        public void status(String text) {
+            if (text.equals(status)) {
+                return;
+            }
+            status = text;
+            if (reader.isReading()) {
+                reader.setPrompt(prompt());
+                try {
+                    reader.callWidget(LineReader.REDISPLAY);
+                } catch (IllegalStateException lineHasEnded) {
+                    // The next line shows it.
+                }
+            }
+        }
+
+        /** JLine reads a percent sign in a prompt as the start of a pattern. */
+        private String prompt() {
+            return status.replace("%", "%%") + sign;
+        }
+
+        @Override
+        public @Nullable String line(String next) {
+            sign = next;
             while (true) {
                 try {
-                    return reader.readLine(sign);
+                    return reader.readLine(prompt());
                 } catch (UserInterruptException cleared) {
                     if (cleared.getPartialLine().isEmpty()) {
                         System.err.println("Ctrl-D or /quit ends.");

@@ -12,6 +12,7 @@ import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.gguf.Gguf;
+import shoal.verticles.cli.files.FoundModel;
 
 /** With what a whole model computes in this process, as options. */
 final class ComputeOptions {
@@ -64,7 +65,7 @@ final class ComputeOptions {
     interface Positions extends ToLongBiFunction<Gguf, Tokenizer> {}
 
     /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
-    LocalModel open(Path model, Positions positions) throws IOException {
+    LocalModel open(FoundModel model, Positions positions) throws IOException {
         LocalModel opened = LocalModel.open(
                 model,
                 provider(),
@@ -103,7 +104,7 @@ final class ComputeOptions {
     /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */
     LocalModel openDraft(Path draft, LocalModel model, long positions) throws IOException {
         return LocalModel.open(
-                draft,
+                new FoundModel(draft),
                 provider(),
                 threads,
                 SplitKernels.AS_MANY_AS_FIT,

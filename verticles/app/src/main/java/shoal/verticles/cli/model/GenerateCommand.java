@@ -36,6 +36,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.identity.ClusterSecret;
@@ -48,7 +50,7 @@ import tools.jackson.databind.json.JsonMapper;
         mixinStandardHelpOptions = true)
 public final class GenerateCommand implements Callable<Integer> {
     /** The fields with options for a model in this process. */
-    private static final Set<String> LOCAL_OPTIONS = Set.of("draftOptions", "computeOptions");
+    private static final Set<String> LOCAL_OPTIONS = Set.of("draftOptions", "computeOptions", "linkOptions");
 
     @Spec
     @SuppressWarnings("NullAway.Init")
@@ -110,6 +112,10 @@ public final class GenerateCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ComputeOptions computeOptions;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private LinkOptions linkOptions;
+
     @Option(
             names = "--secret-file",
             paramLabel = "FILE",
@@ -126,9 +132,21 @@ public final class GenerateCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         Sampling sampling = samplingOptions.sampling(json);
-        Map<String, Object> result = where.at == null ? here(out, sampling) : there(where.at, out, sampling);
-        out.println(json ? JsonMapper.shared().writeValueAsString(result) : "");
+        if (where.at != null) {
+            end(out, there(where.at, out, sampling));
+            return CommandLine.ExitCode.OK;
+        }
+        requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
+        try (FoundModel model = Models.find(Objects.requireNonNull(where.model), linkOptions);
+                var display = new ArrivalDisplay(model)) {
+            end(out, here(model, display, out, sampling));
+            display.finish();
+        }
         return CommandLine.ExitCode.OK;
+    }
+
+    private void end(PrintStream out, Map<String, Object> result) {
+        out.println(json ? JsonMapper.shared().writeValueAsString(result) : "");
     }
 
     /** Refuses options that would be passed over. */
@@ -154,9 +172,8 @@ public final class GenerateCommand implements Callable<Integer> {
         return (long) ids.length + tokens;
     }
 
-    private Map<String, Object> here(PrintStream out, Sampling asked) throws IOException {
-        requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
-        Path model = Models.resolve(Objects.requireNonNull(where.model));
+    private Map<String, Object> here(FoundModel model, ArrivalDisplay display, PrintStream out, Sampling asked)
+            throws IOException {
         try (LocalModel local = computeOptions.open(model, this::positions);
                 Drafter drafter = draftOptions.open(
                         local,
@@ -169,11 +186,14 @@ public final class GenerateCommand implements Callable<Integer> {
             var request = new GenerationRequest(ids, tokens, sampling, stops(), drafter, contextShift);
             List<Object> logprobs = new ArrayList<>();
             var shown = new StringBuilder();
+            display.waiting();
             Generation generation = generator.generate(request, token -> {
+                display.token();
                 shown.append(token.text());
                 show(out, token.text());
                 logprobs.add(Logprobs.entry(tokenizer, token.id(), token.logprob(), token.top()));
             });
+            display.waited();
             show(out, generation.text().substring(shown.length()));
             var result = result(generation.promptTokens(), generation.tokens(), generation.text());
             result.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));

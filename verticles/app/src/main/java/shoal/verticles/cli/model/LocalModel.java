@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
@@ -12,9 +13,11 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SplitKernels;
+import shoal.bridge.model.ArrivingModel;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
@@ -23,6 +26,8 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.cli.files.ModelArrival;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
 public final class LocalModel implements AutoCloseable {
@@ -41,7 +46,7 @@ public final class LocalModel implements AutoCloseable {
     /** @param kernelName a provider, or null or auto for the fastest; threads 0 for one a core */
     public static LocalModel open(Path model, @Nullable String kernelName, int threads) throws IOException {
         return open(
-                model,
+                new FoundModel(model),
                 kernelName,
                 threads,
                 SplitKernels.AS_MANY_AS_FIT,
@@ -51,7 +56,7 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /**
-     * As above, if a look at the metadata and the tokenizer finds nothing against it.
+     * As above, if a look at the metadata and the tokenizer finds nothing against it. Only then do the tensors of an arriving model travel.
      *
      * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
      * @param cacheType how keys and values are kept: f32, f16 or q8_0
@@ -59,7 +64,7 @@ public final class LocalModel implements AutoCloseable {
      * @param check throws if it finds something
      */
     static LocalModel open(
-            Path model,
+            FoundModel model,
             @Nullable String kernelName,
             int threads,
             int deviceLayers,
@@ -68,32 +73,55 @@ public final class LocalModel implements AutoCloseable {
             BiConsumer<Gguf, Tokenizer> check)
             throws IOException {
         CacheType cache = CacheType.of(cacheType);
-        ModelFile file = ModelFile.open(model);
+        ModelArrival arrival = model.arrival();
+        ModelFile file = arrival == null ? ModelFile.open(model.path()) : null;
         Kernels kernels = null;
         try {
-            Architectures.requireGenerator(file.header()); // what is not supported at all says so first
-            requireWhole(file.header());
-            Tokenizer tokenizer = Tokenizers.of(file.header());
-            check.accept(file.header(), tokenizer);
+            Gguf header = file != null
+                    ? file.header()
+                    : Objects.requireNonNull(arrival).header();
+            Architectures.requireGenerator(header); // what is not supported at all says so first
+            requireWhole(header);
+            Tokenizer tokenizer = Tokenizers.of(header);
+            check.accept(header, tokenizer);
             var settings = new KernelSettings(
                     kernelName == null || kernelName.equals("auto") ? null : kernelName,
                     threads == 0 ? KernelSettings.defaults().threads() : threads,
                     deviceLayers);
             kernels = KernelChoice.open(settings).kernels();
-            LocalGenerator generator =
-                    LocalGenerator.open(file, tokenizer, new StageSettings(kernels, maxContext, cache));
+            if (file == null) {
+                file = Objects.requireNonNull(arrival).begin();
+            }
+            LocalGenerator generator = LocalGenerator.open(
+                    source(file, arrival, kernels), tokenizer, new StageSettings(kernels, maxContext, cache));
             if (!generator.placement().isEmpty()) {
                 System.err.println(generator.placement());
             }
             generator.passedOver().forEach(note -> System.err.println(ErrorLine.printable(note)));
             return new LocalModel(file, kernels, generator);
-        } catch (RuntimeException failure) {
+        } catch (IOException | RuntimeException failure) {
             if (kernels != null) {
                 kernels.close();
             }
-            file.close();
-            throw failure instanceof MalformedException ? inFile(model, failure) : failure;
+            if (file != null) {
+                file.close();
+            }
+            if (failure instanceof MalformedException malformed) {
+                throw inFile(model.label(), malformed);
+            }
+            throw failure;
         }
+    }
+
+    private static TensorSource source(ModelFile file, @Nullable ModelArrival arrival, Kernels kernels) {
+        if (arrival == null) {
+            return file;
+        }
+        if (!kernels.readsWeightsInPlace()) {
+            System.err.println(
+                    "A device copies all weights when it starts, so the model is fetched first. --device cpu answers while it arrives.");
+        }
+        return new ArrivingModel(file, arrival, kernels.readsWeightsInPlace());
     }
 
     /** @throws MalformedException if it is a part of a model */

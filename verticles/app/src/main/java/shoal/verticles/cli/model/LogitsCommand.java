@@ -14,6 +14,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.model.ModelConfig;
+import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -66,7 +67,7 @@ public final class LogitsCommand implements Callable<Integer> {
         int layers = KernelSettings.deviceLayers(deviceLayers);
         Path model = Models.resolve(modelName);
         try (LocalModel local = LocalModel.open(
-                model,
+                new FoundModel(model),
                 KernelSettings.providerFor(kernels, device),
                 0,
                 layers,

@@ -15,6 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -60,6 +61,9 @@ final class MachineOptions {
             description =
                     "quic.advertise: a further address to tell others, such as that of a router that forwards the UDP port.")
     private @Nullable String advertisedAddress;
+
+    @Option(names = "--public", description = Links.PUBLIC_HELP)
+    private boolean isPublic;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
     private List<String> assignments = List.of();
@@ -112,6 +116,7 @@ final class MachineOptions {
                 "--advertise-addr",
                 "quic.advertise",
                 advertisedAddress == null ? null : List.of(advertisedAddress));
+        RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
         assignments.forEach(reader::set);
     }
 

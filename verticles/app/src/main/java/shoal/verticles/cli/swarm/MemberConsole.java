@@ -103,7 +103,7 @@ final class MemberConsole {
         return range.first() + "–" + range.last();
     }
 
-    private static String amounts(long done, long size) {
+    static String amounts(long done, long size) {
         double unit = size >= 1e9 ? 1e9 : 1e6;
         return String.format(Locale.ROOT, "%.1f of %.1f %s", done / unit, size / unit, size >= 1e9 ? "GB" : "MB");
     }

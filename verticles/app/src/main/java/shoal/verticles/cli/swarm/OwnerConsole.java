@@ -22,6 +22,7 @@ import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.peer.Reach;
+import shoal.verticles.swarm.ArrivingFile;
 import shoal.verticles.swarm.OwnerMachine;
 import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
@@ -33,6 +34,8 @@ final class OwnerConsole {
 
     private static final Duration POLL = Duration.ofSeconds(1);
 
+    private static final Duration ARRIVAL_INTERVAL = Duration.ofSeconds(10);
+
     private final OwnerMachine machine;
     private final SwarmBook book;
     private final SwarmView view;
@@ -40,6 +43,8 @@ final class OwnerConsole {
     private final Semaphore news = new Semaphore(0);
     private final Map<String, String> said = new HashMap<>();
     private final Set<String> measured = new HashSet<>();
+    private final Set<String> arrived = new HashSet<>();
+    private long nextArrivalNanos = System.nanoTime();
     private Roster roster;
     private boolean saidPage;
     private boolean waitsForMachines;
@@ -68,10 +73,11 @@ final class OwnerConsole {
         long until = System.nanoTime() + INVITATION_DELAY.toNanos();
         while (!tellModels(System.nanoTime() - until > 0)
                 && System.nanoTime() - until < POLL.toNanos()
-                && !waitsForMachines) {
+                && !waitsForMachines
+                && machine.arriving().isEmpty()) {
             news.tryAcquire(POLL.toMillis(), TimeUnit.MILLISECONDS);
         }
-        tellPage("still starting");
+        tellPage(machine.arriving().isEmpty() ? "still starting" : "the model arrives");
         System.out.println(
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
         String router = ErrorLine.printable(machine.router()); // The invitation names the port that it opens.
@@ -85,9 +91,29 @@ final class OwnerConsole {
         tellReach(router);
         while (true) {
             tellMembers();
-            news.tryAcquire(tellModels(true) ? Long.MAX_VALUE : POLL.toMillis(), TimeUnit.MILLISECONDS);
+            boolean whole = tellArrivals();
+            boolean ready = tellModels(machine.arriving().isEmpty() || System.nanoTime() - until > 0);
+            news.tryAcquire(ready && whole ? Long.MAX_VALUE : POLL.toMillis(), TimeUnit.MILLISECONDS);
             news.drainPermits();
         }
+    }
+
+    /** Prints how much of the arriving models is here, and returns whether all of them are whole. */
+    private boolean tellArrivals() {
+        boolean due = System.nanoTime() - nextArrivalNanos > 0;
+        if (due) {
+            nextArrivalNanos = System.nanoTime() + ARRIVAL_INTERVAL.toNanos();
+        }
+        for (ArrivingFile file : machine.arriving()) {
+            long here = machine.verifiedBytes(file);
+            String name = ErrorLine.printable(file.name());
+            if (here == file.size() && arrived.add(file.name())) {
+                System.out.println(name + " is whole here");
+            } else if (here < file.size() && due) {
+                System.out.println(name + " arrives: " + MemberConsole.amounts(here, file.size()));
+            }
+        }
+        return arrived.size() == machine.arriving().size();
     }
 
     private void tellReach(String router) {

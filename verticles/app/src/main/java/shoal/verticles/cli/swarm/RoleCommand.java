@@ -12,6 +12,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -53,6 +54,15 @@ public abstract class RoleCommand implements Callable<Integer> {
 
     @Option(names = "--cluster", paramLabel = "NAME", description = "cluster.name")
     private @Nullable String cluster;
+
+    @Option(
+            names = "--link",
+            paramLabel = "LINK",
+            description = "torrent.links: a magnet link or .torrent file to fetch the model from.")
+    private List<String> links = List.of();
+
+    @Option(names = "--public", description = Links.PUBLIC_HELP)
+    private boolean isPublic;
 
     @Option(names = "--transport", paramLabel = "quic", description = "The transport; there is only quic.")
     private @Nullable String transport;
@@ -106,6 +116,10 @@ public abstract class RoleCommand implements Callable<Integer> {
             reader.option("--relay", "relay.use", relays);
         }
         option(reader, "--cluster", "cluster.name", cluster);
+        if (!links.isEmpty()) {
+            reader.option("--link", "torrent.links", links);
+        }
+        option(reader, "--public", "torrent.public", isPublic ? true : null);
         apply(reader);
         assignments.forEach(reader::set);
         return reader.read();
@@ -250,7 +264,7 @@ public abstract class RoleCommand implements Callable<Integer> {
         @Option(
                 names = "--model",
                 paramLabel = "NAME",
-                description = "coordinator.model: which model of the bootstrap's.")
+                description = "coordinator.model: which model of the bootstrap's, or a magnet link or .torrent file.")
         private @Nullable String model;
 
         @Option(

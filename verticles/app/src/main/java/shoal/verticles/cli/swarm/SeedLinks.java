@@ -1,17 +1,20 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizers;
@@ -19,20 +22,30 @@ import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.store.GgufListing;
+import shoal.verticles.swarm.ArrivingFile;
 
 /**
  * A seed directory that holds links to some models and nothing else, so that their neighbours on disk are neither hashed nor offered.
  *
  * @param names of the models' files in it
  * @param projectors the name of a model's projector in it, by the model's name
+ * @param arriving those of the models that are linked only when they are whole
  * @param lock keeps a second process from replacing the links
  */
-record SeedLinks(Path folder, List<String> names, Map<String, String> projectors, FileChannel lock)
+record SeedLinks(
+        Path folder, List<String> names, Map<String, String> projectors, List<ArrivingFile> arriving, FileChannel lock)
         implements AutoCloseable {
     private static final String FOLDER = "model-links";
+    private static final String NOTES = "arriving";
 
-    /** Refuses a file that is no model that Shoal can run. */
     static SeedLinks create(Path store, List<Path> models, Map<Path, Path> projectorFiles) throws IOException {
+        return create(store, models, projectorFiles, Map.of());
+    }
+
+    /** Refuses a file that is no model that Shoal can run. @param arriving by their sparse files, which are among the models */
+    static SeedLinks create(
+            Path store, List<Path> models, Map<Path, Path> projectorFiles, Map<Path, ArrivingFile> arriving)
+            throws IOException {
         var links = new LinkedHashMap<String, Path>();
         var names = new ArrayList<String>();
         var projectors = new HashMap<String, String>();
@@ -42,15 +55,19 @@ record SeedLinks(Path folder, List<String> names, Map<String, String> projectors
                 Architectures.config(file.header());
                 Tokenizers.of(file.header());
             }
-            String name = model.getFileName().toString();
-            String seeded = GgufListing.isGgufName(name) ? name : name + ".gguf";
-            if (links.put(seeded, model) != null) {
+            ArrivingFile coming = arriving.get(model);
+            String name = coming != null ? coming.name() : model.getFileName().toString();
+            String seeded = seededName(name);
+            if (names.contains(seeded) || links.containsKey(seeded)) {
                 throw new ProfileException("two models are called " + seeded + ". Name one only, or rename a file.");
             }
             if (!distinct.add(model.toRealPath())) {
                 throw new ProfileException(name + " is the same file as another of the models. Name it once.");
             }
             names.add(seeded);
+            if (coming == null) {
+                links.put(seeded, model);
+            }
             Path projector = projectorFiles.get(model);
             if (projector != null) {
                 projectors.put(seeded, ProjectorNames.forModel(seeded));
@@ -69,38 +86,53 @@ record SeedLinks(Path folder, List<String> names, Map<String, String> projectors
                         + ". Name all models in one command, or pass --store DIR and --port N.");
             }
             replace(folder, links);
-            return new SeedLinks(folder, names, projectors, lock);
+            note(store.resolve(NOTES), arriving.values());
+            return new SeedLinks(folder, names, projectors, List.copyOf(arriving.values()), lock);
         } catch (IOException | RuntimeException failure) {
             lock.close();
             throw failure;
         }
     }
 
-    /** Takes the models of the last start, whose links are still there. */
-    static SeedLinks again(Path store, List<String> names) throws IOException {
-        if (names.isEmpty()) {
-            throw new ProfileException("no swarm has run in " + store + " yet. Name a model: shoal up MODEL");
-        }
-        var models = new ArrayList<Path>();
-        var projectors = new HashMap<Path, Path>();
-        for (String name : names) {
-            Path link = store.resolve(FOLDER).resolve(name);
-            if (!Files.exists(link)) {
-                throw new ProfileException(
-                        "the swarm's model " + name + " was moved or deleted. Name it again: shoal up MODEL");
-            }
-            models.add(link);
-            Path projector = link.resolveSibling(ProjectorNames.forModel(name));
-            if (Files.exists(projector)) {
-                projectors.put(link, projector);
-            }
-        }
-        return create(store, models, projectors);
+    /** Where a model of the last start is linked, if it was whole. */
+    static Path place(Path store, String name) {
+        return store.resolve(FOLDER).resolve(name);
     }
 
-    /** The size of all files in the folder. */
+    /** The magnet link of a model that was still arriving at the end of the last start, or null. */
+    static @Nullable String unfinished(Path store, String name) throws IOException {
+        Path note = store.resolve(NOTES).resolve(name);
+        return Files.isRegularFile(note) ? Files.readString(note) : null;
+    }
+
+    static String seededName(String name) {
+        return GgufListing.isGgufName(name) ? name : name + ".gguf";
+    }
+
+    private static void note(Path notes, Collection<ArrivingFile> arriving) throws IOException {
+        try (DirectoryStream<Path> stale = Files.newDirectoryStream(Files.createDirectories(notes))) {
+            for (Path note : stale) {
+                Files.delete(note);
+            }
+        }
+        for (ArrivingFile file : arriving) {
+            Files.writeString(notes.resolve(file.name()), file.link().toMagnet());
+        }
+    }
+
+    /** Links a model that has become whole, so that the rendezvous seeds it. */
+    void arrived(ArrivingFile model, Path file) {
+        try {
+            link(folder.resolve(model.name()), file.toRealPath());
+            Files.deleteIfExists(folder.resolveSibling(NOTES).resolve(model.name()));
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure.getMessage(), failure);
+        }
+    }
+
+    /** The size of all files in the folder, and of those that arrive. Call it before they have. */
     long bytes() throws IOException {
-        long sum = 0;
+        long sum = arriving.stream().mapToLong(ArrivingFile::size).sum();
         try (DirectoryStream<Path> links = Files.newDirectoryStream(folder)) {
             for (Path link : links) {
                 sum += Files.size(link);

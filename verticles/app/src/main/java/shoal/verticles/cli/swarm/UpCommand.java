@@ -1,9 +1,6 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -18,6 +15,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.files.LinkAccess;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
@@ -75,19 +73,26 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        MachineSettings settings =
+        MachineSettings chosen =
                 machineOptions.settings(MachineOptions.OWNER_STORE).withTracker(tracker);
-        List<Endpoint> named = namedRelays(settings);
-        Optional<SwarmBook> before = SwarmBook.open(settings.store());
+        List<Endpoint> named = namedRelays(chosen);
+        Optional<SwarmBook> before = SwarmBook.open(chosen.store());
         if (before.isPresent() && !before.get().isOwner()) {
-            throw new ProfileException(settings.store() + " belongs to a member of \""
+            throw new ProfileException(chosen.store() + " belongs to a member of \""
                     + before.get().roster().charter().name()
                     + "\", and a swarm has one owner. Leave that swarm first (shoal leave), or pass --store DIR.");
         }
         @Nullable Charter earlier = before.map(book -> book.roster().charter()).orElse(null);
-        try (SeedLinks seeds = names.isEmpty()
-                ? SeedLinks.again(settings.store(), earlier == null ? List.of() : earlier.models())
-                : link(settings.store())) {
+        boolean staysPrivate = isPrivate(earlier);
+        chosen.requireFits(staysPrivate, "Leave --public out, or pass --no-private.");
+        var access = new LinkAccess(
+                chosen.keys(),
+                staysPrivate ? "A private swarm uses no tracker, so fetch it first with shoal fetch --public." : null,
+                !staysPrivate);
+        var models = new UpModels(chosen, access, projectorOptions);
+        try (SeedLinks seeds =
+                names.isEmpty() ? models.again(earlier == null ? List.of() : earlier.models()) : models.named(names)) {
+            MachineSettings settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet();
             MachineOptions.endOnSignal(() -> {});
             Charter charter = charter(settings, seeds, named, earlier);
@@ -99,7 +104,8 @@ public final class UpCommand implements Callable<Integer> {
                 try {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");
-                    machine.start(seeds.folder(), seeds.projectors(), !withoutPortMapping);
+                    machine.start(
+                            seeds.folder(), seeds.projectors(), seeds.arriving(), seeds::arrived, !withoutPortMapping);
                     machine.tellTracker(line -> System.out.println(ErrorLine.printable(line)));
                     new OwnerConsole(machine, book, !withoutInvitation).start();
                     machine.run();
@@ -124,21 +130,8 @@ public final class UpCommand implements Callable<Integer> {
         return named;
     }
 
-    private SeedLinks link(Path store) throws IOException, InterruptedException {
-        if (projectorOptions.isNamed() && names.size() > 1) {
-            throw new ProfileException(
-                    "--mmproj goes with one model. With several, put each projector beside its model.");
-        }
-        var files = new ArrayList<Path>();
-        var projectors = new HashMap<Path, Path>();
-        for (String name : names) {
-            files.add(Models.resolve(name));
-            Path projector = projectorOptions.find(name, files.getLast());
-            if (projector != null) {
-                projectors.put(files.getLast(), projector);
-            }
-        }
-        return SeedLinks.create(store, files, projectors);
+    private boolean isPrivate(@Nullable Charter earlier) {
+        return isPrivate != null ? isPrivate : earlier != null && earlier.isPrivate();
     }
 
     /** What the command line leaves open stays as it was. */
@@ -149,7 +142,7 @@ public final class UpCommand implements Callable<Integer> {
                         ? earlier.name()
                         : Member.nameOf(settings.machineName()),
                 settings.profile().cluster().name(),
-                isPrivate != null ? isPrivate : earlier != null && earlier.isPrivate(),
+                isPrivate(earlier),
                 earlier == null ? List.of() : earlier.addresses(),
                 earlier != null && relays.isEmpty() && named.isEmpty() ? earlier.relays() : named,
                 seeds.names(),

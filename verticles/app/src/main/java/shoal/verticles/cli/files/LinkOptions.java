@@ -1,0 +1,31 @@
+package shoal.verticles.cli.files;
+
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import shoal.verticles.config.Links;
+
+/** How a model is fetched from a magnet link or a .torrent file. */
+public final class LinkOptions {
+    @Option(names = "--public", description = Links.PUBLIC_HELP)
+    private boolean isPublic;
+
+    @Option(
+            names = "--stall-seconds",
+            paramLabel = "N",
+            description = "Give a link's download up when nothing has come for so long (default: 120).")
+    private @Nullable Integer stallSeconds;
+
+    LinkAccess access() {
+        return new LinkAccess(
+                reader -> {
+                    if (isPublic) {
+                        reader.option("--public", "torrent.public", true);
+                    }
+                    if (stallSeconds != null) {
+                        reader.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
+                    }
+                },
+                null,
+                true);
+    }
+}

@@ -1,0 +1,85 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import shoal.bridge.vision.ProjectorNames;
+import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.cli.files.LinkAccess;
+import shoal.verticles.cli.files.ModelArrival;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.model.ProjectorOptions;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.swarm.ArrivingFile;
+import shoal.verticles.swarm.MachineSettings;
+
+/** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the store of the machine's node. */
+final class UpModels {
+    private final MachineSettings settings;
+    private final LinkAccess access;
+    private final ProjectorOptions projectorOptions;
+    private final List<Path> files = new ArrayList<>();
+    private final Map<Path, Path> projectors = new HashMap<>();
+    private final Map<Path, ArrivingFile> arriving = new LinkedHashMap<>();
+
+    UpModels(MachineSettings settings, LinkAccess access, ProjectorOptions projectorOptions) {
+        this.settings = settings;
+        this.access = access;
+        this.projectorOptions = projectorOptions;
+    }
+
+    /** @param names as on the command line */
+    SeedLinks named(List<String> names) throws IOException {
+        if (projectorOptions.isNamed() && names.size() > 1) {
+            throw new ProfileException(
+                    "--mmproj goes with one model. With several, put each projector beside its model.");
+        }
+        for (String name : names) {
+            files.add(find(name));
+            Path projector = projectorOptions.find(name, files.getLast());
+            if (projector != null) {
+                projectors.put(files.getLast(), projector);
+            }
+        }
+        return SeedLinks.create(settings.store(), files, projectors, arriving);
+    }
+
+    /** Takes the models of the last start. @param names as in its charter */
+    SeedLinks again(List<String> names) throws IOException {
+        if (names.isEmpty()) {
+            throw new ProfileException(
+                    "no swarm has run in " + settings.store() + " yet. Name a model: shoal up MODEL");
+        }
+        for (String name : names) {
+            Path link = SeedLinks.place(settings.store(), name);
+            String unfinished = Files.exists(link) ? null : SeedLinks.unfinished(settings.store(), name);
+            if (unfinished == null && !Files.exists(link)) {
+                throw new ProfileException(
+                        "the swarm's model " + name + " was moved or deleted. Name it again: shoal up MODEL");
+            }
+            files.add(unfinished == null ? link : find(unfinished));
+            Path projector = link.resolveSibling(ProjectorNames.forModel(name));
+            if (Files.exists(projector)) {
+                projectors.put(files.getLast(), projector);
+            }
+        }
+        return SeedLinks.create(settings.store(), files, projectors, arriving);
+    }
+
+    private Path find(String name) throws IOException {
+        try (FoundModel model = Models.find(name, System.getenv(), access, settings.nodeStore())) {
+            ModelArrival arrival = model.arrival();
+            if (arrival != null) {
+                arriving.put(
+                        model.path(),
+                        new ArrivingFile(SeedLinks.seededName(arrival.name()), arrival.size(), arrival.link()));
+            }
+            return model.path();
+        }
+    }
+}
