@@ -10,13 +10,19 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.files.TorrentCommand;
 import shoal.verticles.cli.model.ChatPrompt;
 import shoal.verticles.cli.model.LocalModel;
 import shoal.verticles.cli.model.SamplingOptions;
@@ -34,6 +40,10 @@ final class DemoCommand implements Callable<Integer> {
     private static final int DEFAULT_NODES = 4;
     private static final String STORY = "Once upon a time";
     private static final String QUESTION = "How do bees make honey?";
+
+    @Spec
+    @SuppressWarnings("NullAway.Init")
+    private CommandSpec spec;
 
     @Option(
             names = "--nodes",
@@ -72,6 +82,12 @@ final class DemoCommand implements Callable<Integer> {
     @Option(names = "--kill", description = "Kill a stage in the middle of the answer, and see it go on.")
     private boolean kill;
 
+    @Option(
+            names = "--magnet",
+            description =
+                    "Start from a magnet link: one slow seeder has the model, and each node fetches its own layers.")
+    private boolean magnet;
+
     @Option(names = "--keep", description = "Leave the swarm running.")
     private boolean keep;
 
@@ -89,6 +105,10 @@ final class DemoCommand implements Callable<Integer> {
             return CommandLine.ExitCode.OK;
         }
         int nodes = chosenNodes != null ? chosenNodes : kill ? shards + 1 : DEFAULT_NODES;
+        if (magnet && spec.commandLine().getParseResult().hasMatchedOption("--shards")) {
+            throw new ProfileException(
+                    "with --magnet the model is not split, and each node gets some layers. Leave --shards out, or pass --nodes.");
+        }
         requireRange("--nodes", nodes, MAX_NODES);
         requireRange("--shards", shards, MAX_NODES);
         requireRange("--tokens", tokens, 1 << 20);
@@ -99,7 +119,7 @@ final class DemoCommand implements Callable<Integer> {
         Sampling sampling = samplingOptions.sampling(false);
         Path model = modelName == null ? null : Models.resolve(modelName);
         return Demo.run(
-                new Demo.Options(nodes, shards, model, prompt(model), tokens, sampling, kill, keep, json),
+                new Demo.Options(nodes, shards, model, prompt(model), tokens, sampling, kill, keep, json, magnet),
                 new Program());
     }
 
@@ -169,6 +189,12 @@ final class DemoCommand implements Callable<Integer> {
         @Override
         public void split(Path model, int shards, Path directory) throws IOException {
             new ModelSplitter().split(model, shards, directory, "");
+        }
+
+        @Override
+        public String link(Path file, Endpoint peer) throws IOException {
+            Metainfo hashed = TorrentCommand.hash(file);
+            return new MagnetLink(hashed.infoHash(), hashed.name(), List.of(peer)).toString();
         }
 
         @Override

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -31,7 +32,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Splits a model, starts one rendezvous, N nodes and one coordinator as processes of their own on loopback, lets them find each
+ * Splits a model or seeds it by a magnet link, starts one rendezvous, N nodes and one coordinator as processes of their own on loopback, lets them find each
  * other, fetch, load and generate, and compares the answer with what one process gives. Ends everything it started.
  */
 public final class Demo {
@@ -53,6 +54,8 @@ public final class Demo {
     private final boolean[] stepsSeen = new boolean[20];
     private volatile @Nullable JsonNode placement;
     private volatile @Nullable Victim victim;
+    private @Nullable MagnetSeeder seeder;
+    private volatile @Nullable Arrived atFirstToken;
     private volatile boolean talking;
     private int pieces;
     private volatile int expectedTokens;
@@ -89,7 +92,8 @@ public final class Demo {
             Sampling sampling,
             boolean kill,
             boolean keep,
-            boolean json) {}
+            boolean json,
+            boolean magnet) {}
 
     /** What one process gives for the same request. */
     public record Reference(List<Integer> tokens, String text) {}
@@ -101,6 +105,9 @@ public final class Demo {
 
         /** Splits the model into shards and a vocabulary file in the directory. */
         void split(Path model, int shards, Path directory) throws IOException;
+
+        /** The magnet link of a file that this peer seeds. */
+        String link(Path file, Endpoint peer) throws IOException;
 
         /** Generates in this process. */
         Reference generate(Path model, String prompt, int tokens, Sampling sampling) throws IOException;
@@ -148,30 +155,19 @@ public final class Demo {
         long begun = System.nanoTime();
         Path model = options.model() == null ? bundledModel() : options.model();
         Path seeds = Files.createDirectories(folder.path().resolve("rendezvous/seed"));
-        var splitting = inBackground(() -> {
-            tools.split(model, options.shards(), seeds);
-            return seeds;
-        });
-        screen.line(String.format(
-                Locale.ROOT,
-                "Shoal: %s in %d shards on %d nodes, %d processes in all",
-                model.getFileName(),
-                options.shards(),
-                options.nodes(),
-                options.nodes() + 2));
-        await(splitting, START_SECONDS, "the model was not split", null);
+        var coordinating =
+                new ArrayList<>(List.of("--set", "api.port=0", "--set", "coordinator.nodes=" + options.nodes()));
+        if (options.magnet()) {
+            coordinating.addAll(List.of("--model", seed(model)));
+        } else {
+            split(model, seeds);
+        }
+
         Child rendezvous = start("rendezvous", "rendezvous", "--seed-dir", seeds.toString());
         Endpoint bootstrap = endpoint(awaitReady(rendezvous));
+        coordinating.addAll(List.of("--bootstrap", bootstrap.toString()));
         var nodes = new ArrayList<Child>();
-        Child coordinator = start(
-                "coordinator",
-                "coordinator",
-                "--bootstrap",
-                bootstrap.toString(),
-                "--set",
-                "coordinator.nodes=" + options.nodes(),
-                "--set",
-                "api.port=0");
+        Child coordinator = start("coordinator", "coordinator", coordinating.toArray(String[]::new));
         for (int i = 0; i < options.nodes(); i++) {
             // The demo compares bits, and only the kernels of the CPU add in the same order everywhere.
             nodes.add(start("node-" + (i + 1), "node", "--bootstrap", bootstrap.toString(), "--device", "cpu"));
@@ -204,7 +200,7 @@ public final class Demo {
         }
         boolean identical =
                 alone.tokens().equals(answer.tokens()) && alone.text().equals(answer.text());
-        var summary = new Summary(answer, identical, processes(), bytes(), victim);
+        var summary = new Summary(answer, identical, processes(), bytes(), victim, atFirstToken);
         summary.lines().forEach(screen::line);
         screen.line(String.format(Locale.ROOT, "%.1f s in all", (System.nanoTime() - begun) / 1e9));
         if (options.json()) {
@@ -229,8 +225,56 @@ public final class Demo {
         return 0;
     }
 
+    private void split(Path model, Path seeds) throws InterruptedException {
+        var splitting = inBackground(() -> {
+            tools.split(model, options.shards(), seeds);
+            return seeds;
+        });
+        screen.line(String.format(
+                Locale.ROOT,
+                "Shoal: %s in %d shards on %d nodes, %d processes in all",
+                model.getFileName(),
+                options.shards(),
+                options.nodes(),
+                options.nodes() + 2));
+        await(splitting, START_SECONDS, "the model was not split", null);
+    }
+
+    /** Starts the seeder, and returns its magnet link. */
+    private String seed(Path model) throws IOException, InterruptedException {
+        var only =
+                new MagnetSeeder(model, folder.path().resolve(MagnetSeeder.NAME).resolve("seed"));
+        seeder = only;
+        screen.line(String.format(
+                Locale.ROOT,
+                "Shoal: %s from a magnet link on %d nodes; only a seeder has it, and sends %s a second",
+                model.getFileName(),
+                options.nodes(),
+                Summary.kib(only.rate())));
+        Child seeding = start(MagnetSeeder.NAME, "rendezvous", only.options());
+        String link = tools.link(only.file(), endpoint(awaitReady(seeding)));
+        screen.line(link);
+        return link;
+    }
+
+    private Arrived arrived(long size) {
+        var nodes = new TreeMap<String, Long>();
+        progress.forEach((key, event) -> {
+            if (key.startsWith("node")) {
+                nodes.put(
+                        key.substring(0, key.indexOf(' ')),
+                        event.path("verified").asLong());
+            }
+        });
+        Map<String, Long> bytes = bytes();
+        return new Arrived(size, nodes, bytes.getOrDefault("rendezvous", 0L), bytes.getOrDefault("peers", 0L));
+    }
+
     /** A piece of the answer. With --kill, a stage dies when a third of it is there. */
     private void hear(String piece) {
+        if (seeder != null && atFirstToken == null) {
+            atFirstToken = arrived(seeder.size());
+        }
         Victim killed = victim;
         if (killed != null && killed.goneMillis == 0) {
             killed.goneMillis = Math.max(1, (System.nanoTime() - killed.killedNanos) / 1_000_000);
@@ -329,7 +373,8 @@ public final class Demo {
                         event.path("size").asLong(),
                         String.format(
                                 Locale.ROOT,
-                                "rendezvous %s, peers %s",
+                                "%s %s, peers %s",
+                                options.magnet() ? MagnetSeeder.NAME : "rendezvous",
                                 Summary.kib(bytes.path("rendezvous").asLong()),
                                 Summary.kib(bytes.path("peers").asLong())));
             }
@@ -464,7 +509,9 @@ public final class Demo {
                     id,
                     child.name(),
                     child.pid(),
-                    event.path("role").asString(),
+                    child.name().equals(MagnetSeeder.NAME)
+                            ? MagnetSeeder.NAME
+                            : event.path("role").asString(),
                     layers.getOrDefault(id, List.of()),
                     event.path("kernels").asString("")));
         }

@@ -15,13 +15,15 @@ import shoal.verticles.client.GenerateClient;
  * @param identical whether one process gave the same answer
  * @param bytes how many came from which kind of source
  * @param victim the stage that was killed in the middle
+ * @param arrived null unless the model came from a magnet link
  */
 record Summary(
         GenerateClient.Answer answer,
         boolean identical,
         List<Member> processes,
         Map<String, Long> bytes,
-        Demo.@Nullable Victim victim) {
+        Demo.@Nullable Victim victim,
+        @Nullable Arrived arrived) {
 
     /**
      * One process of the swarm.
@@ -57,8 +59,12 @@ record Summary(
                     victim.layers,
                     victim.goneMillis));
         }
-        lines.add("bytes from the rendezvous " + kib(bytes.getOrDefault("rendezvous", 0L)) + ", from peers "
-                + kib(bytes.getOrDefault("peers", 0L)));
+        if (arrived != null) {
+            lines.addAll(arrived.lines());
+        } else {
+            lines.add("bytes from the rendezvous " + kib(bytes.getOrDefault("rendezvous", 0L)) + ", from peers "
+                    + kib(bytes.getOrDefault("peers", 0L)));
+        }
         for (Member member : processes) {
             lines.add(String.format(
                     Locale.ROOT,
@@ -91,6 +97,9 @@ record Summary(
             report.put(
                     "killed",
                     Map.of("name", victim.child.name(), "pid", victim.child.pid(), "gone_ms", victim.goneMillis));
+        }
+        if (arrived != null) {
+            report.put("at_first_token", arrived.report());
         }
         if (api != null) {
             report.put("api", api);

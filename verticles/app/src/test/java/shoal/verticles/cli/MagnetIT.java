@@ -1,0 +1,142 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import tools.jackson.databind.JsonNode;
+
+/** The commands that take a link, each in a process of its own, beside a seeder that needs 14 s for one copy. */
+@Tag("slow")
+final class MagnetIT {
+    @TempDir
+    private Path directory;
+
+    private Program program;
+    private Program.Running seeder;
+
+    @BeforeEach
+    void begin() {
+        program = new Program(directory);
+    }
+
+    @AfterEach
+    void end() {
+        program.close();
+    }
+
+    private String seed(Path model) {
+        seeder = program.start("seeder", "seed", model.toString(), "--rate", "400000");
+        return seeder.awaitLine("magnet:").replaceFirst(".*magnet:", "magnet:");
+    }
+
+    private void signalSeeder(String signal) throws Exception {
+        assertEquals(
+                0,
+                new ProcessBuilder("kill", signal, String.valueOf(seeder.process.pid()))
+                        .start()
+                        .waitFor());
+    }
+
+    private Program.Running machine(String name, String... words) {
+        var all = new ArrayList<>(List.of(words));
+        all.addAll(
+                List.of("--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--set", "coordinator.nodes=2"));
+        return program.start(name, all.toArray(String[]::new));
+    }
+
+    private Program.Running generate(String name, String model) {
+        var run = program.run(name, "generate", "--model", model, "--prompt", "Once", "--tokens", "4", "--json");
+        assertEquals(0, run.awaitExit(), run::said);
+        return run;
+    }
+
+    @Test
+    void generateAnswersBeforeAnUntiedModelIsWholeAndThenNeedsNoPeer() throws IOException {
+        Path model = directory.resolve("untied.gguf");
+        var recipe = new Recipe("untied", Recipe.Family.LLAMA, 2, 256, 4, 2, 64, 256, 8192, 128, 1e4f, 0, 0, 0, false);
+        RandomModel.write(recipe, FileType.Q8_0, true, 1, model, _ -> {});
+        JsonNode expected = generate("whole", model.toString()).json();
+        String link = seed(model);
+        var first = generate("user", link);
+        first.awaitLog("first token with ");
+        assertEquals(expected, first.json());
+        seeder.kill();
+        assertEquals(expected, generate("user", link).json());
+    }
+
+    @Test
+    void aSwarmResumesItsLinkAndAMemberJoinsWhileTheModelArrives() throws Exception {
+        String link = seed(Program.MODEL);
+        var refused = machine("kitchen", "up", link, "--private", "--public");
+        assertEquals(2, refused.awaitExit());
+        refused.awaitLog("the swarm is private, and --public");
+
+        var stopped = machine("kitchen", "up", link);
+        stopped.awaitLine("starting ");
+        signalSeeder("-STOP");
+        stopped.awaitLine(" arrives: ");
+        stopped.kill();
+
+        var kitchen = machine("kitchen", "up");
+        var attic = machine("attic", "join", JoinIT.code(kitchen.awaitLine("shoal join sh1-")));
+        kitchen.awaitLine("attic joined");
+        assertFalse(kitchen.out().contains("is whole here"), kitchen::out);
+        signalSeeder("-CONT");
+        kitchen.awaitLine("attic (layers ");
+        attic.awaitLine("the whole model is here");
+        try (Stream<Path> files = Files.walk(kitchen.home)) {
+            List<Path> large = files.filter(
+                            file -> !Files.isSymbolicLink(file) && file.toFile().length() > 100_000)
+                    .toList();
+            assertEquals(1, large.size(), large::toString);
+            assertEquals(-1, Files.mismatch(Program.MODEL, large.getFirst()));
+        }
+    }
+
+    @Test
+    void aRendezvousCompletesATorrentFilesModel() {
+        String peer = seed(Program.MODEL).replaceFirst(".*x.pe=([^&]*).*", "$1");
+        Path torrent = directory.resolve("model.torrent");
+        assertEquals(
+                0,
+                program.run("maker", "torrent", Program.MODEL.toString(), "--out", torrent.toString())
+                        .awaitExit());
+        var rendezvous = program.role(
+                "rendezvous",
+                "rendezvous",
+                "--port",
+                "0",
+                "--link",
+                torrent.toString(),
+                "--link",
+                "magnet:?xt=urn:btih:" + "1".repeat(40) + "&x.pe=" + peer);
+        rendezvous.awaitLog("Seeding file: stories-q8_0.gguf");
+    }
+
+    @Test
+    void theDemosNodesEachHoldAPartAtTheFirstToken() {
+        var demo = program.startPlainly("demo", "demo", "--magnet", "--json", "--nodes", "3", "--tokens", "8");
+        assertEquals(0, demo.awaitExit(), demo::said);
+        JsonNode arrived = demo.json().path("at_first_token");
+        assertEquals(3, arrived.path("nodes").size(), arrived::toString);
+        arrived.path("nodes")
+                .forEach(bytes ->
+                        assertTrue(bytes.asLong() < arrived.path("size").asLong(), arrived::toString));
+        assertTrue(arrived.path("traded").asLong() > 0, arrived::toString);
+    }
+}
