@@ -13,7 +13,7 @@ async function meet(url) {
   const join = (port, left) => {
     const client = new Client({ infoHash, peerId: randomBytes(20), announce: [url], port, rtcConfig: { iceServers: [] } });
     client.on("warning", assert.ifError);
-    client.start({ left });
+    client.start({ left, numwant: left === 0 ? 0 : 1 });
     return client;
   };
   const seeder = join(7001, 0);

@@ -87,7 +87,7 @@ final class JsonSocket {
     }
 
     void send(JsonNode message) {
-        if (closing) {
+        if (closing || socket.isClosed()) {
             return;
         }
         if (socket.writeQueueFull()) {
@@ -98,7 +98,7 @@ final class JsonSocket {
     }
 
     void ping() {
-        if (!closing && !socket.writeQueueFull()) {
+        if (!closing && !socket.isClosed() && !socket.writeQueueFull()) {
             socket.writePing(Buffer.buffer());
         }
     }
