@@ -218,9 +218,10 @@ class HouseTest {
                 "verticles.web");
         may("verticles.torrent.webrtc", "bridge.library", "codec.base", "codec.metainfo", "codec.tracker");
         may("verticles.torrent", "verticles.torrent.announce", "verticles.torrent.mainline");
-        may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp");
+        may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp", "verticles.torrent.mse");
         may("verticles.wake", "verticles.lan", "codec.wake");
         may("verticles.torrent.udp", "codec.base");
+        may("verticles.torrent.mse", "verticles.torrent.spi", "codec.base");
         may("verticles.torrent.utp", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
         may("verticles.torrent.utp", "codec.base", "codec.utp");
         may("verticles.torrent.mainline", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");

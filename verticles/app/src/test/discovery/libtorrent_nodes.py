@@ -7,6 +7,7 @@ Each line of standard input is an order, and is answered by a line that begins w
     take SESSION FOLDER MAGNET         answers with the seconds from the metadata to the last piece
     put SESSION TEXT                   stores a signed item and an immutable one, and answers with the latter's hash
     get SESSION HASH                   answers with both items
+    encrypt SESSION                    insists on RC4 from now on
     stop SESSION
 """
 
@@ -115,6 +116,10 @@ def get(session, target):
     return signed + " " + wait(session, lambda alert: isinstance(alert, lt.dht_immutable_item_alert)).message()
 
 
+def encrypt(session):
+    session.apply_settings({"out_enc_policy": int(lt.enc_policy.forced), "allowed_enc_level": int(lt.enc_level.rc4)})
+
+
 def stop(session):
     session.apply_settings({"enable_dht": False})
     return session.is_dht_running()
@@ -123,5 +128,5 @@ def stop(session):
 for line in sys.stdin:
     order, *words = line.split()
     arguments = words if order == "start" else [sessions[int(words[0])], *words[1:]]
-    orders = {"start": start, "seed": seed, "take": take, "put": put, "get": get, "stop": stop}
+    orders = {"start": start, "seed": seed, "take": take, "put": put, "get": get, "encrypt": encrypt, "stop": stop}
     print(f"{order}:", orders[order](*arguments), flush=True)

@@ -39,8 +39,10 @@ final class FindingPeersIT {
         assumeTrue(Namespaces.succeeds("/usr/bin/python3 -c 'import libtorrent'"), "install python3-libtorrent");
         network = new Namespaces("lab", "nowhere");
         network.cable("lab", HERE + "/24", "nowhere", "");
-        network.run("lab", "for i in 1 11 12 13 14; do ip addr replace 10.88.0.$i/24 dev nowhere; ip addr add fd88::$i/64 dev nowhere nodad; done;"
-                + " ip route add default via 10.88.0.2; ip -6 route add default via fd88::2");
+        network.run(
+                "lab",
+                "for i in 1 11 12 13 14; do ip addr replace 10.88.0.$i/24 dev nowhere; ip addr add fd88::$i/64 dev nowhere nodad; done;"
+                        + " ip route add default via 10.88.0.2; ip -6 route add default via fd88::2");
     }
 
     @AfterEach
@@ -61,15 +63,24 @@ final class FindingPeersIT {
     }
 
     private Namespaces.Program shoal(String line) throws IOException {
-        return network.start("lab", Stream.concat(Stream.of("env", "-C", directory.toString()), Program.command(line.split(" ")).stream()).toList());
+        return network.start(
+                "lab",
+                Stream.concat(Stream.of("env", "-C", directory.toString()), Program.command(line.split(" ")).stream())
+                        .toList());
     }
 
     private Namespaces.Program libtorrent() throws IOException {
-        return start("/usr/bin/python3", Program.REPOSITORY.resolve("verticles/app/src/test/discovery/libtorrent_nodes.py").toString());
+        return start(
+                "/usr/bin/python3",
+                Program.REPOSITORY
+                        .resolve("verticles/app/src/test/discovery/libtorrent_nodes.py")
+                        .toString());
     }
 
     private Namespaces.Program bittorrentTracker(String... words) throws Exception {
-        Stream<String> script = Stream.of(BrowserPrograms.node(), BrowserPrograms.SOURCES.resolve("tracker-programs.js").toString());
+        Stream<String> script = Stream.of(
+                BrowserPrograms.node(),
+                BrowserPrograms.SOURCES.resolve("tracker-programs.js").toString());
         return network.start("lab", Stream.concat(script, Stream.of(words)).toList());
     }
 
@@ -90,7 +101,10 @@ final class FindingPeersIT {
     }
 
     private static void awaitSuccess(Namespaces.Program program) throws InterruptedException {
-        assertTrue(program.process().waitFor(120, TimeUnit.SECONDS) && program.process().exitValue() == 0, program::output);
+        assertTrue(
+                program.process().waitFor(120, TimeUnit.SECONDS)
+                        && program.process().exitValue() == 0,
+                program::output);
     }
 
     private void assertTaken(Path given, String folder) throws IOException {
@@ -100,42 +114,65 @@ final class FindingPeersIT {
     @Test
     void theTrackerSeedsToLibtorrentAndServesBittorrentTrackersClient() throws Exception {
         Path model = file("model.bin");
-        Namespaces.Program tracker = shoal("tracker " + model + " --listen-addr 0.0.0.0 --advertise-addr " + HERE + " --config " + Program.REPOSITORY.resolve("config/tracker.json"));
+        Namespaces.Program tracker = shoal("tracker " + model + " --listen-addr 0.0.0.0 --advertise-addr " + HERE
+                + " --config " + Program.REPOSITORY.resolve("config/tracker.json"));
         Namespaces.Program client = libtorrent();
         order(client, "start 10.88.0.11 tcp");
+        order(client, "encrypt 0");
         tracker.await("tracker at ws://10.88.0.1:8081 and http://10.88.0.1:8081/announce");
         String magnet = magnet(tracker);
         assertFalse(tracker.output().contains("own="), tracker.output());
         order(client, "take 0 " + directory.resolve("taken") + " " + magnet);
         assertTaken(model, "taken");
-        bittorrentTracker("client", "ws://10.88.0.1:8081", "http://10.88.0.1:8081/announce").await("met by both");
+        bittorrentTracker("client", "ws://10.88.0.1:8081", "http://10.88.0.1:8081/announce")
+                .await("met by both");
     }
 
     /** Debian's aria2 and Transmission read no hybrid, so they get the v1 torrent, which the rendezvous seeds beside it. */
     @Test
     @Tag("slow")
     void aRendezvousTracksAndSeedsForAria2AndTransmission() throws Exception {
-        assumeTrue(Namespaces.succeeds("command -v aria2c && command -v transmission-cli"), "install aria2 and transmission-cli");
-        Path model = Files.copy(Program.MODEL, Files.createDirectories(directory.resolve("given")).resolve("model.gguf"));
-        Namespaces.Program rendezvous = shoal("rendezvous --tracker --set tracker.host=0.0.0.0 --seed-dir " + model.getParent()
-                + " --config " + Program.REPOSITORY.resolve("config/rendezvous.json"));
+        assumeTrue(
+                Namespaces.succeeds("command -v aria2c && command -v transmission-cli"),
+                "install aria2 and transmission-cli");
+        Path model = Files.copy(
+                Program.MODEL,
+                Files.createDirectories(directory.resolve("given")).resolve("model.gguf"));
+        Namespaces.Program rendezvous = shoal("rendezvous --tracker --set tracker.host=0.0.0.0 --seed-dir "
+                + model.getParent() + " --config " + Program.REPOSITORY.resolve("config/rendezvous.json"));
         Path torrent = directory.resolve("v1.torrent");
         awaitSuccess(shoal("torrent " + model + " --v1 --tracker http://10.88.0.1:8081/announce --out " + torrent));
         assertTrue(magnet(rendezvous).contains("tr=ws"));
 
         Path settings = Files.createDirectories(directory.resolve("transmission"));
-        Files.writeString(settings.resolve("settings.json"),
+        Files.writeString(
+                settings.resolve("settings.json"),
                 "{\"dht-enabled\": false, \"lpd-enabled\": false, \"pex-enabled\": false, \"port-forwarding-enabled\": false}");
         Path done = Files.writeString(directory.resolve("done.sh"), "#!/bin/sh\necho whole\n");
         assertTrue(done.toFile().setExecutable(true));
-        Namespaces.Program transmission =
-                start("transmission-cli", "-M", "-g", settings.toString(), "-w", settings.toString(), "-f", done.toString(), torrent.toString());
+        Namespaces.Program transmission = start(
+                "transmission-cli",
+                "-M",
+                "-g",
+                settings.toString(),
+                "-w",
+                settings.toString(),
+                "-f",
+                done.toString(),
+                torrent.toString());
         transmission.await("whole");
         assertTaken(model, "transmission");
         transmission.process().destroyForcibly();
 
-        awaitSuccess(start("aria2c", "--no-conf", "--enable-dht=false", "--enable-dht6=false", "--bt-enable-lpd=false", "--seed-time=0",
-                "--dir=" + directory.resolve("aria2"), torrent.toString()));
+        awaitSuccess(start(
+                "aria2c",
+                "--no-conf",
+                "--enable-dht=false",
+                "--enable-dht6=false",
+                "--bt-enable-lpd=false",
+                "--seed-time=0",
+                "--dir=" + directory.resolve("aria2"),
+                torrent.toString()));
         assertTaken(model, "aria2");
     }
 
@@ -155,7 +192,12 @@ final class FindingPeersIT {
         assertTaken(model, "taken");
         tracker.await(kind + " complete");
         tracker.await(kind + " stop");
-        assertEquals(List.of(trouble), seeder.output().lines().filter(line -> line.contains("cannot be used")).toList());
+        assertEquals(
+                List.of(trouble),
+                seeder.output()
+                        .lines()
+                        .filter(line -> line.contains("cannot be used"))
+                        .toList());
         assertFalse((trouble + taker.output()).contains("secret123"));
     }
 
@@ -179,7 +221,8 @@ final class FindingPeersIT {
             order(others, "start " + String.format(Locale.ROOT, addresses, host) + " utp " + router);
         }
         Path theirs = file("theirs.bin");
-        Namespaces.Program taker = shoal("fetch " + bare(order(others, "seed 2 " + theirs)) + " --out taken --json" + options);
+        Namespaces.Program taker =
+                shoal("fetch " + bare(order(others, "seed 2 " + theirs)) + " --out taken --json" + options);
         awaitSuccess(taker);
         assertTaken(theirs, "taken");
 
@@ -187,14 +230,16 @@ final class FindingPeersIT {
         Namespaces.Program seeder = shoal("seed " + ours + " --listen-addr " + listenAddress + options);
         String seconds = order(others, "take 3 " + directory.resolve("taken") + " " + bare(magnet(seeder)));
         assertTaken(ours, "taken");
-        System.out.println("from libtorrent: " + taker.output() + "\nto libtorrent: " + BYTES + " bytes in " + seconds + " s");
+        System.out.println(
+                "from libtorrent: " + taker.output() + "\nto libtorrent: " + BYTES + " bytes in " + seconds + " s");
     }
 
     /** The one who stored is gone when the other asks, so only Shoal's node can have the answers. */
     @Test
     @Tag("slow")
     void libtorrentStoresItemsAtShoalsNode() throws Exception {
-        magnet(shoal("seed " + file("model.bin") + " --public --torrent-port 6881 --listen-addr " + HERE + " --set torrent.dhtRouters="));
+        magnet(shoal("seed " + file("model.bin") + " --public --torrent-port 6881 --listen-addr " + HERE
+                + " --set torrent.dhtRouters="));
         Namespaces.Program others = libtorrent();
         order(others, "start 10.88.0.11 tcp " + HERE + ":6881");
         String target = order(others, "put 0 greetings");

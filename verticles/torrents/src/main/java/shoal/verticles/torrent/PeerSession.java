@@ -168,6 +168,8 @@ final class PeerSession implements PeerWire.Owner {
 
     private void extended(int id, byte[] payload) {
         if (id == 0) {
+            // Transmission 3 reads what came together with our handshake only when more bytes follow.
+            wire.send(Signal.KEEP_ALIVE);
             extensions = extensions.updatedBy(payload);
             Endpoint remote = wire.stream.remote();
             if (remote != null && extensions.port() > 0 && !isBrowser()) {

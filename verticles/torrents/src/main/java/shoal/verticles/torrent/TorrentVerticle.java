@@ -30,6 +30,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.torrent.mse.CalledStream;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.webrtc.TabGenerator;
 
@@ -154,7 +155,12 @@ public final class TorrentVerticle extends VerticleBase {
 
     /** A caller says with its handshake which torrent it means. */
     private void called(ByteStream stream) {
-        PeerWire wire = network.open(stream, null, (greeted, message) -> {
+        var caller = new CalledStream(
+                stream,
+                () -> swarms.stream()
+                        .flatMap(swarm -> swarm.link().wireHashes().stream())
+                        .toList());
+        PeerWire wire = network.open(caller, null, (greeted, message) -> {
             var handshake = (PeerMessage.Handshake) message;
             swarmOf(List.of(handshake.infoHash()))
                     .ifPresentOrElse(
