@@ -156,7 +156,7 @@ public final class UtpConnection implements Machine<UtpConnection.Input, UtpConn
         if (packet.type() == UtpPacket.Type.RESET) {
             // A reset names the packet that caused it, and an ack carries the next sequence number.
             if (outgoing.isPlausible(packet.ack()) || packet.ack() == outgoing.nextSequence()) {
-                end(state == State.DIALLING ? "it refuses uTP" : "the peer has reset the connection");
+                end(state == State.DIALLING ? "refuses uTP" : "reset the connection");
             }
             return;
         }
@@ -213,7 +213,7 @@ public final class UtpConnection implements Machine<UtpConnection.Input, UtpConn
             waitingSinceNanos = nowNanos;
         }
         if (nowNanos >= giveUpNanos()) {
-            end(state == State.DIALLING ? "it does not answer by uTP" : "the peer no longer answers");
+            end(state == State.DIALLING ? "does not answer by uTP" : "stopped answering");
             return;
         }
         if (state == State.DIALLING && outgoing.isEmpty()) {
@@ -235,7 +235,7 @@ public final class UtpConnection implements Machine<UtpConnection.Input, UtpConn
             send(UtpPacket.Type.STATE, outgoing.nextSequence(), incoming.selectiveAcks(), UtpPacket.EMPTY, nowNanos);
         }
         if (incoming.isFinished() || sentFin && outgoing.isEmpty()) {
-            end("the peer has closed the connection");
+            end("closed the connection");
         }
         dueNanos = Math.min(
                 Math.min(giveUpNanos(), outgoing.deadlineNanos()),

@@ -157,7 +157,7 @@ class UtpSimTest {
         link.a.feed(new UtpConnection.Close("done"));
         link.simulation.runUntil(() -> link.a.ended && link.b.ended, Duration.ofSeconds(6));
         assertEquals(ByteBuffer.wrap(last), link.b.received.asBuffer().position(400_000));
-        assertEquals("done, the peer has closed the connection", link.a.closed + ", " + link.b.closed);
+        assertEquals("done, closed the connection", link.a.closed + ", " + link.b.closed);
     }
 
     /** The line's queue has no bound, so a sender that waited for a loss would fill it with the whole window of a second. */
@@ -242,11 +242,11 @@ class UtpSimTest {
         link.network.leave("b");
         link.a.write(10);
         link.simulation.runUntil(() -> link.a.ended, Duration.ofSeconds(31));
-        assertEquals("the peer no longer answers", link.a.closed);
+        assertEquals("stopped answering", link.a.closed);
 
         Link unanswered = Link.dialled(Simulation.of(1).loss(1));
         unanswered.simulation.runUntil(() -> unanswered.a.ended, Duration.ofSeconds(7));
-        assertEquals("it does not answer by uTP", unanswered.a.closed);
+        assertEquals("does not answer by uTP", unanswered.a.closed);
     }
 
     @Test
@@ -274,7 +274,7 @@ class UtpSimTest {
                 UtpPacket.Type.RESET, 0, 0, 0, 0, 0, link.a.last.sequence() + 9, UtpPacket.EMPTY, UtpPacket.EMPTY)));
         link.transfer(10);
         link.a.feed(new UtpConnection.Received(link.a.last.reset()));
-        assertEquals("the peer has reset the connection", link.a.closed);
+        assertEquals("reset the connection", link.a.closed);
     }
 
     @Test

@@ -80,7 +80,7 @@ public final class UtpEndpoint implements Dialer {
     public Future<ByteStream> dial(Endpoint peer) {
         return socket.resolve(peer).timeout(RESOLVE_SECONDS, TimeUnit.SECONDS).compose(addresses -> {
             if (closed) {
-                return Future.failedFuture("this process ends");
+                return Future.failedFuture("this process stops");
             }
             Key key;
             do {
@@ -95,7 +95,7 @@ public final class UtpEndpoint implements Dialer {
     /** Tells every peer once, and ends all streams. */
     public void close() {
         closed = true;
-        List.copyOf(streams.values()).forEach(stream -> stream.abandon("this process ends"));
+        List.copyOf(streams.values()).forEach(stream -> stream.abandon("this process stops"));
     }
 
     private void route(PeerAddress from, UtpPacket packet) {

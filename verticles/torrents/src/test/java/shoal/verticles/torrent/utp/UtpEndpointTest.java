@@ -70,7 +70,7 @@ class UtpEndpointTest {
             return stream.write(ByteBuffer.wrap(sent)).compose(_ -> whole.future());
         });
         assertArrayEquals(sent, echoed.toBytes());
-        assertEquals("the peer has closed the connection", awaitOn(context, () -> {
+        assertEquals("closed the connection", awaitOn(context, () -> {
             Promise<String> reason = Promise.promise();
             stream.onClose(reason::complete);
             server.close();
@@ -83,7 +83,7 @@ class UtpEndpointTest {
     void anEndpointThatOnlyDialsRefusesAtOnce() throws Exception {
         on(context, () -> endpoint(null));
         assertEquals(
-                "it refuses uTP",
+                "refuses uTP",
                 Objects.requireNonNull(assertThrows(ExecutionException.class, this::dialFirst)
                                 .getCause())
                         .getMessage());
