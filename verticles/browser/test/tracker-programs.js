@@ -11,7 +11,13 @@ const next = (emitter, event) => new Promise((resolve) => emitter.once(event, re
 async function meet(url) {
   const infoHash = randomBytes(20);
   const join = (port, left) => {
-    const client = new Client({ infoHash, peerId: randomBytes(20), announce: [url], port, rtcConfig: { iceServers: [] } });
+    const client = new Client({
+      infoHash,
+      peerId: randomBytes(20),
+      announce: [url],
+      port,
+      rtcConfig: { iceServers: [] },
+    });
     client.on("warning", assert.ifError);
     client.start({ left, numwant: left === 0 ? 0 : 1 });
     return client;

@@ -65,7 +65,9 @@ def start(address, transport, node=""):
             session.add_dht_node((host.strip("[]"), int(port)))
             session.post_dht_stats()
 
-        wait(session, lambda a: isinstance(a, lt.dht_stats_alert) and any(b["num_nodes"] for b in a.routing_table), join)
+        wait(
+            session, lambda a: isinstance(a, lt.dht_stats_alert) and any(b["num_nodes"] for b in a.routing_table), join
+        )
     return len(sessions) - 1
 
 

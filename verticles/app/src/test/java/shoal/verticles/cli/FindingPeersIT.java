@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -90,8 +91,15 @@ final class FindingPeersIT {
         return libtorrent.await(line.split(" ", -1)[0] + ": ").split(": ", 2)[1];
     }
 
+    /** A line that has come or will come, since the log and standard output have no common order. */
+    private static String line(Namespaces.Program program, String text) throws InterruptedException {
+        Optional<String> earlier =
+                program.output().lines().filter(line -> line.contains(text)).findFirst();
+        return earlier.isPresent() ? earlier.get() : program.await(text);
+    }
+
     private static String magnet(Namespaces.Program seeder) throws InterruptedException {
-        String line = seeder.await("magnet:?");
+        String line = line(seeder, "magnet:?");
         return line.substring(line.indexOf("magnet:?"));
     }
 
@@ -184,7 +192,7 @@ final class FindingPeersIT {
         String options = " --public --no-dht --tracker " + url;
         Namespaces.Program seeder = shoal("seed " + model + options);
         String magnet = bare(magnet(seeder));
-        String trouble = seeder.await("the tracker " + kind + "://10.88.0.1:6969 cannot be used");
+        String trouble = line(seeder, "the tracker " + kind + "://10.88.0.1:6969 cannot be used");
         Namespaces.Program tracker = bittorrentTracker("server", HERE, "6969");
         tracker.await(kind + " start left=0");
         Namespaces.Program taker = shoal("fetch " + magnet + " --out taken" + options);
