@@ -220,7 +220,7 @@ final class FindingPeersIT {
         exchangeByDhtAndUtp("[fd88::%d]", "::");
     }
 
-    /** TCP is switched off in libtorrent. With -Dshoal.megabytes=N the printed times give uTP's rate. */
+    /** TCP is switched off in libtorrent. With -Dshoal.megabytes=N it prints the times, which give uTP's rate. */
     private void exchangeByDhtAndUtp(String addresses, String listenAddress) throws Exception {
         String router = String.format(Locale.ROOT, addresses, 11) + ":6881";
         String options = " --public --set torrent.dhtRouters=" + router;
@@ -229,8 +229,8 @@ final class FindingPeersIT {
             order(others, "start " + String.format(Locale.ROOT, addresses, host) + " utp " + router);
         }
         Path theirs = file("theirs.bin");
-        Namespaces.Program taker =
-                shoal("fetch " + bare(order(others, "seed 2 " + theirs)) + " --out taken --json" + options);
+        String link = bare(order(others, "seed 2 " + theirs));
+        Namespaces.Program taker = shoal("fetch " + link + " --out taken --json" + options);
         awaitSuccess(taker);
         assertTaken(theirs, "taken");
 
@@ -238,8 +238,11 @@ final class FindingPeersIT {
         Namespaces.Program seeder = shoal("seed " + ours + " --listen-addr " + listenAddress + options);
         String seconds = order(others, "take 3 " + directory.resolve("taken") + " " + bare(magnet(seeder)));
         assertTaken(ours, "taken");
-        System.out.println(
-                "from libtorrent: " + taker.output() + "\nto libtorrent: " + BYTES + " bytes in " + seconds + " s");
+        if (System.getProperty("shoal.megabytes") != null) {
+            System.out.println("libtorrent to Shoal: " + taker.output() + "\nShoal to libtorrent: " + seconds
+                    + " s\nlibtorrent to libtorrent: "
+                    + order(others, "take 1 " + directory.resolve("rival") + " " + link) + " s");
+        }
     }
 
     /** The one who stored is gone when the other asks, so only Shoal's node can have the answers. */
