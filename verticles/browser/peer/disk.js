@@ -1,5 +1,6 @@
 // One swarm's file in the origin private file system (OPFS), under a quota for all swarms of the origin.
 
+import { concat } from "./bytes.js";
 import { mebibytes } from "./errors.js";
 
 /** @import { Bytes } from "./bytes.js" */
@@ -127,8 +128,8 @@ export class Disk {
       await this.#clearing;
     }
     this.#size += size;
-    // A view would take the whole of its buffer along.
-    await this.#call("write", { key, bytes: bytes.length < bytes.buffer.byteLength ? bytes.slice() : bytes });
+    const record = concat([new Uint8Array(Int32Array.of(key, bytes.length).buffer), bytes]);
+    await this.#call("write", { key, record }, [record.buffer]);
   }
 
   /**
@@ -162,11 +163,12 @@ export class Disk {
   /**
    * @param {string} command
    * @param {object} fields
+   * @param {Transferable[]} transfer
    * @returns {Promise<never>}
    */
-  #call(command, fields) {
+  #call(command, fields, transfer = []) {
     const id = ++this.#lastCall;
-    this.#worker.postMessage({ id, command, ...fields });
+    this.#worker.postMessage({ id, command, ...fields }, transfer);
     return new Promise((resolve, reject) => this.#calls.set(id, { resolve, reject }));
   }
 

@@ -49,17 +49,16 @@ const commands = {
     return { size: end, records: [...records].map(([key, { size }]) => [key, size]) };
   },
 
-  /** @param {{key: number, bytes: Uint8Array}} record */
-  write({ key, bytes }) {
+  /** @param {{key: number, record: Uint8Array}} entry the record has its head already */
+  write({ key, record }) {
     try {
-      const whole = file.write(Int32Array.of(key, bytes.length), { at: end }) === HEAD;
-      if (!whole || file.write(bytes, { at: end + HEAD }) !== bytes.length) throw new Error("the disk is full");
+      if (file.write(record, { at: end }) !== record.length) throw new Error("the disk is full");
     } catch (failure) {
       file.truncate(end);
       throw failure;
     }
-    records.set(key, { at: end + HEAD, size: bytes.length });
-    end += HEAD + bytes.length;
+    records.set(key, { at: end + HEAD, size: record.length - HEAD });
+    end += record.length;
   },
 
   /** @param {{key: number, offset: number, size: number}} range */

@@ -47,7 +47,11 @@ async function race(mib, rounds) {
       for (const { seeder, taker, magnet, tracker, child } of round % 2 ? sides.toReversed() : sides) {
         const before = child?.seconds;
         const tab = await Tab.open(browser, site);
-        const { hash, ...times } = await tab.run(TAKERS[taker], [magnet, [tracker]]);
+        let done;
+        tab.run(TAKERS[taker], [magnet, [tracker]]).then((result) => {
+          done = result;
+        }, console.error);
+        const { hash, ...times } = await lab.until(() => done, `${taker} to take the file from ${seeder}`, mib * 2000);
         await tab.page.close();
         assert.equal(hash, file.hash, `${taker} took other bytes from ${seeder}`);
         const seederSeconds = child && child.seconds - before;
@@ -59,6 +63,7 @@ async function race(mib, rounds) {
   const node = await lab.startSeeder(file.name);
   const rival = new lab.Child([process.execPath, fileURLToPath(import.meta.url), "seed", file.name, forNode.url]);
   const [rivalMagnet] = await rival.says(/magnet:\S+/);
+  await lab.until(() => Object.keys(forNode.server.torrents).length > 0);
   const ours = { magnet: bare(node.magnet), taker: "shoal-peer" };
   const theirs = { magnet: bare(rivalMagnet), taker: "webtorrent", seeder: "webtorrent" };
   await run("node to tab", [

@@ -174,6 +174,23 @@ public final class RoleProcess {
         return stages != null && !stages.loaded().isEmpty();
     }
 
+    /** The hybrid torrent of a file that this process seeds, by the file's name. It may be called from any thread. */
+    public Future<TorrentLink> linkOf(String name) {
+        Running now = running();
+        ShardStore files = Objects.requireNonNull(store);
+        return now.peers()
+                .vertx()
+                .executeBlocking(
+                        () -> files.list().stream()
+                                .filter(file ->
+                                        file.isWhole() && file.metainfo().name().equals(name))
+                                .findFirst()
+                                .orElseThrow(() -> new IOException(name + " is not seeded here as one file")),
+                        false)
+                .compose(file -> now.bus()
+                        .ask(Addresses.LINK_OF, file.metainfo().infoHash().hash()));
+    }
+
     public Running running() {
         return Objects.requireNonNull(running, "the role does not run");
     }

@@ -34,8 +34,9 @@ final class MachineRoles implements AutoCloseable {
     private final LocalSwarm swarm;
     private final Map<RoleProcess, Role> running = new LinkedHashMap<>();
     private final Map<String, RoleProcess> coordinators = new LinkedHashMap<>();
-    private final ModelLinks links = new ModelLinks();
+
     private final Semaphore changes = new Semaphore(0);
+    private volatile @Nullable RoleProcess rendezvous;
     private volatile Consumer<String> pipelineListener = _ -> {};
 
     MachineRoles(MachineSettings settings, SwarmBook book) {
@@ -53,12 +54,10 @@ final class MachineRoles implements AutoCloseable {
 
     RoleProcess startRendezvous(int port, Consumer<ProfileReader> keys) throws IOException, InterruptedException {
         // The node fetches the models that arrive.
-        return start(
-                Role.RENDEZVOUS,
-                "rendezvous",
-                port,
-                keys.andThen(reader -> reader.set("torrent.links=")),
-                links::learnFrom);
+        RoleProcess started = start(
+                Role.RENDEZVOUS, "rendezvous", port, keys.andThen(reader -> reader.set("torrent.links=")), _ -> {});
+        rendezvous = started;
+        return started;
     }
 
     /** @param listener gets the node's bus before anybody can give it work */
@@ -81,7 +80,9 @@ final class MachineRoles implements AutoCloseable {
     }
 
     private void follow(CommandBus coordinator) {
-        links.tell(coordinator);
+        if (rendezvous != null) {
+            coordinator.answerLocally(Addresses.MODEL_LINK, rendezvous::linkOf); // Each role has a bus of its own.
+        }
         coordinator.listen(Addresses.SWARM_READY, _ -> pipelineListener.accept(""));
         coordinator.listen(Addresses.WAITING, news -> {
             if (!news.reason().isEmpty()) {

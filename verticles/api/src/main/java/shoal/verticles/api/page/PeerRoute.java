@@ -106,11 +106,11 @@ public final class PeerRoute {
                 .filter(link -> model.equals(link.name()))
                 .findFirst()
                 .map(Future::succeededFuture)
-                .orElseGet(
-                        () -> bus.ask(Addresses.MODEL_LINK, model)
-                                .recover(
-                                        _ -> Future.failedFuture(
-                                                "No magnet link of this model is known yet. If shoal up does not seed it, add the link to torrent.links.")));
+                .orElseGet(() -> bus.ask(Addresses.MODEL_LINK, model)
+                        .recover(failure -> Future.failedFuture(
+                                failure instanceof CommandBus.LocalFailure
+                                        ? "This model has no magnet link: " + failure.getMessage() + "."
+                                        : "No magnet link of this model is known. Add it to torrent.links.")));
     }
 
     private void describe(ObjectNode json, TorrentLink link, String host) {
