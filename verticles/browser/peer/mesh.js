@@ -1,5 +1,6 @@
 // Turns offers and answers into connections: at most one for each peer, however it was found.
 
+import { fromHex, toLatin1 } from "./bytes.js";
 import { Connection, markOf } from "./connection.js";
 import { reasonOf } from "./errors.js";
 
@@ -12,8 +13,11 @@ import { reasonOf } from "./errors.js";
  * @property {(message: string) => void} warn
  */
 
-/** @param {string} id */
-export const shortId = (id) => id.slice(-6);
+/**
+ * Most clients' ids are text, whose hex would be all digits.
+ * @param {string} id
+ */
+export const shortId = (id) => toLatin1(fromHex(id)).match(/\w{6}$/)?.[0] ?? id.slice(-6);
 
 export class Mesh {
   /** @type {Map<string, Connection>} Open, or on their way. */

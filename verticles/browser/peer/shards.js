@@ -37,6 +37,7 @@ export class Shards {
   /** @type {PromiseWithResolvers<void> | undefined} */
   #all;
   #busyAt = performance.now();
+  #cannotVerify = false;
 
   /**
    * @param {Content} content
@@ -52,7 +53,7 @@ export class Shards {
       isHere: (index) => this.here.has(index),
       take: async (index, bytes, source) => {
         await host.betterHashes();
-        return this.take(index, bytes, source.kind);
+        return (await this.take(index, bytes, source.kind)) || this.#cannotVerify;
       },
     });
   }
@@ -180,6 +181,7 @@ export class Shards {
    */
   #verify(index, bytes) {
     return this.content.verify(index, bytes).catch((failure) => {
+      this.#cannotVerify = true;
       this.close(new SwarmError("unsupported", `The hash function failed: ${reasonOf(failure)}`));
       return undefined;
     });

@@ -1,18 +1,21 @@
 // The measuring of ./shoal bench browser: bench.js MIB ROUNDS prints one JSON object for each transfer.
 
 import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import * as lab from "./lab.js";
 import { bare, MIB, makeFile, Tab } from "./lab.js";
 
 /** webtorrent is faster with large pieces than with Shoal's 64 KiB, so it gets a torrent of its own. */
 const RIVAL_PIECE = MIB;
+const STALL_MS = 15_000;
 
 /** Both run in a tab, and return times since the page began to load. Both keep the file in OPFS. */
 const TAKERS = {
   "shoal-peer": async ([magnet, trackers]) => {
     let first;
     await start(magnet, { trackers });
+    window.taken = () => swarm.getStats().bytes;
     await swarm.downloadAll((bytes) => {
       first ??= { firstMs: performance.now(), firstBytes: bytes };
     });
@@ -25,6 +28,7 @@ const TAKERS = {
   webtorrent: async ([magnet, announce]) => {
     let first;
     const torrent = (await startWebTorrent()).add(magnet, { announce });
+    window.taken = () => torrent.received;
     torrent.once("verified", () => {
       first = { firstMs: performance.now(), firstBytes: torrent.pieceLength };
     });
@@ -41,21 +45,29 @@ async function race(mib, rounds) {
   const [site, browser] = [await lab.startSite(), await lab.startBrowser()];
   const [forNode, forTabs] = [await lab.startTracker(), await lab.startTracker()];
 
+  /** A transfer of webtorrent that stands still is begun anew, and only its count goes into the report. */
+  async function transfer(taker, magnet, tracker, child, stalls = 0) {
+    const before = child?.seconds;
+    const tab = await Tab.open(browser, site);
+    const running = tab.run(TAKERS[taker], [magnet, [tracker]]);
+    let result;
+    for (let seen = -1, taken = 0; !result && taken > seen; ) {
+      result = await Promise.race([running, delay(STALL_MS)]);
+      [seen, taken] = [taken, await tab.run(() => window.taken?.() ?? 0)];
+    }
+    await tab.page.close();
+    if (result) return { ...result, stalls, seederSeconds: child && child.seconds - before };
+    assert(taker === "webtorrent" && stalls < 3, `a transfer to ${taker} stands still`);
+    return transfer(taker, magnet, tracker, child, stalls + 1);
+  }
+
   async function run(race, sides) {
     // Round 0 warms the seeders up. The sides take turns to go first.
     for (let round = 0; round <= rounds; round++) {
       for (const { seeder, taker, magnet, tracker, child } of round % 2 ? sides.toReversed() : sides) {
-        const before = child?.seconds;
-        const tab = await Tab.open(browser, site);
-        let done;
-        tab.run(TAKERS[taker], [magnet, [tracker]]).then((result) => {
-          done = result;
-        }, console.error);
-        const { hash, ...times } = await lab.until(() => done, `${taker} to take the file from ${seeder}`, mib * 2000);
-        await tab.page.close();
+        const { hash, ...times } = await transfer(taker, magnet, tracker, child);
         assert.equal(hash, file.hash, `${taker} took other bytes from ${seeder}`);
-        const seederSeconds = child && child.seconds - before;
-        console.log(JSON.stringify({ race, round, seeder, taker, ...times, seederSeconds }));
+        console.log(JSON.stringify({ race, round, seeder, taker, ...times }));
       }
     }
   }

@@ -36,8 +36,8 @@ export function makeFile(name, size) {
 }
 
 /** Polls until the check returns something true, and returns that. */
-export async function until(check, what = check, moreMillis = 0) {
-  for (const end = Date.now() + PATIENCE_MS + moreMillis; Date.now() < end; ) {
+export async function until(check, what = check) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; ) {
     const result = await check();
     if (result) return result;
     await new Promise((resolve) => setTimeout(resolve, 100));

@@ -1,9 +1,13 @@
 // Shoal's processes with webtorrent, with coturn, and with faults. BrowserIT runs this under --full.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { pipeline } from "node:stream";
 import { after, afterEach, test } from "node:test";
+import { createServer } from "node:tls";
 import * as lab from "./lab.js";
 import { bare, corrupt, MIB, makeFile, sha256, Tab, tamper, until } from "./lab.js";
 
@@ -121,6 +125,23 @@ test("a node outlives its tracker and malformed messages, and says so", async ()
     await rude.page.close();
   }
   await (await taker(node.magnet)).finish(file);
+});
+
+test("a node reaches a tracker by wss, and checks the name in its certificate", async (t) => {
+  const names = "-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key.pem -out cert.pem";
+  execFileSync("openssl", `req -x509 -newkey rsa:2048 -nodes ${names}`.split(" "), { stdio: "ignore" });
+  const front = createServer({ key: readFileSync("key.pem"), cert: readFileSync("cert.pem") }, (socket) =>
+    pipeline(socket, connect(tracker.port, "127.0.0.1"), socket, () => {}),
+  );
+  await once(front.listen(0), "listening");
+  t.after(() => front.close());
+  const urls = ["localhost", "127.0.0.1"].map((host) => `--tracker=wss://${host}:${front.address().port}`);
+  process.env.SSL_CERT_FILE = "cert.pem";
+  const node = lab.shoal("seed", file.name, "--public", "--no-dht", "--port=0", ...urls);
+  delete process.env.SSL_CERT_FILE;
+  children.push(node);
+  await node.says(/tracker wss:..127.0.0.1:\d+ does not answer/);
+  await (await taker(bare((await node.says(/magnet:\S+/))[0]))).finish(file);
 });
 
 test("a seeder of many files keeps one socket, makes no offers, and keeps to torrent.connections", async () => {

@@ -24,6 +24,7 @@ import { TabView } from "./tabview.js";
 
 const DRAW_MILLIS = 250;
 const HTTP_PING_MILLIS = 5000;
+const WARNING_MILLIS = 20_000;
 
 const card = byId("tab", HTMLElement);
 const offer = byId("tab-offer", HTMLElement);
@@ -90,6 +91,12 @@ function note(trouble) {
   update(notes, text ? [element("small", {}, String(text))] : []);
 }
 
+/** @param {string} warning the swarm has gone on, so it is soon out of date */
+function noteBriefly(warning) {
+  note(warning);
+  setTimeout(() => notes.textContent === warning && note(""), WARNING_MILLIS);
+}
+
 /**
  * @param {string} model
  * @returns {Promise<Invitation>}
@@ -136,7 +143,7 @@ async function join() {
       remoteGeneration: true, // The checkbox decides whether it is used.
     });
     const view = new TabView(swarm, model);
-    await swarm.on("warning", note).on("done", show).join();
+    await swarm.on("warning", noteBriefly).on("done", show).join();
     const timers = [
       window.setInterval(() => view.draw(), DRAW_MILLIS),
       window.setInterval(() => view.timeHttp(), HTTP_PING_MILLIS),

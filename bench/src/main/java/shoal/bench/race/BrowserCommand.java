@@ -69,6 +69,12 @@ public final class BrowserCommand extends BenchCommand {
                             / median(ours, each -> each.path("firstMs").asDouble()),
                     1);
         }
+        int stalls =
+                transfers.stream().mapToInt(each -> each.path("stalls").asInt()).sum();
+        if (stalls > 0) {
+            report.note(stalls
+                    + " transfers of webtorrent stood still and were begun anew; its figures are those of the others.");
+        }
         return report.note(
                 "Figures are medians. A rate counts from the first verified piece to the last; times count from when the page begins to load.");
     }
