@@ -56,7 +56,6 @@ public final class PeerDecoder {
     /** The size of the message that begins here, or of its length field while that is not whole. */
     private int sizeOfNext(ByteBuffer start) {
         if (!greeted) {
-            // A client that tries an encrypted handshake falls back to the plain one as soon as it is turned away.
             for (int i = 0; i < Math.min(start.remaining(), PeerEncoder.PROTOCOL.length); i++) {
                 if (start.get(start.position() + i) != PeerEncoder.PROTOCOL[i]) {
                     throw new MalformedException("it does not begin with BitTorrent's plain handshake");

@@ -42,10 +42,12 @@ final class JsonSocket {
         Consumer<String> take = text -> {
             JsonNode message = object();
             try {
-                JsonNode read = parse(text, checkRate);
-                message = read;
-                checkRate.run();
-                protocol.take(read);
+                try {
+                    message = parse(text);
+                } finally {
+                    checkRate.run(); // It comes second, since clients drop a refusal that lacks their info-hash.
+                }
+                protocol.take(message);
             } catch (MalformedException refused) {
                 protocol.refuse(message, String.valueOf(refused.getMessage()));
             }
@@ -64,16 +66,14 @@ final class JsonSocket {
         });
     }
 
-    private static JsonNode parse(String text, Runnable checkRate) {
+    private static JsonNode parse(String text) {
         try {
             if (JsonMapper.shared().readTree(text) instanceof ObjectNode message) {
                 return message;
             }
         } catch (JacksonException notJson) {
-            checkRate.run();
             throw new MalformedException("the message is no JSON: " + notJson.getOriginalMessage(), notJson);
         }
-        checkRate.run();
         throw new MalformedException("the message is no JSON object");
     }
 
