@@ -88,10 +88,10 @@ class TrackerDiscoveryTest {
             announcement.completed();
             alive.set(true);
             assertEquals(1, log.awaitLine(".*answers again").size());
+            assertEquals("started null null", taken.poll(60, TimeUnit.SECONDS));
+            assertEquals("completed t1 null", taken.poll(60, TimeUnit.SECONDS));
             awaitOn(context, announcement::stop);
-            for (String expected : List.of("started null null", "completed t1 null", "stopped t1 null")) {
-                assertEquals(expected, taken.poll(60, TimeUnit.SECONDS));
-            }
+            assertEquals("stopped t1 null", taken.poll(60, TimeUnit.SECONDS));
         }
     }
 
