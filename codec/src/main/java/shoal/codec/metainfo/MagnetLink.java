@@ -38,7 +38,7 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
     }
 
     /**
-     * Reads a link as it was pasted, in any letter case. Only the hash must be valid: an unreadable peer is left out.
+     * Reads a link as it was pasted, in any letter case. Only the hash must be valid: an unreadable peer is left out. Of a hybrid's link the hash in {@code x.shoal} is taken, which all of Shoal's peers know; {@link TorrentLink} reads the whole link.
      *
      * @throws MalformedException if it does not name exactly one torrent of version 2
      */
@@ -57,8 +57,14 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
             throw new MalformedException("magnet link names two torrents");
         }
         List<String> names = values(link, "dn");
+        InfoHash own = values(link, "x.shoal").stream()
+                .map(String::strip)
+                .filter(hash -> hash.matches("\\p{XDigit}{64}"))
+                .map(InfoHash::parse)
+                .findFirst()
+                .orElse(hashes.getFirst());
         return new MagnetLink(
-                hashes.getFirst(),
+                own,
                 names.isEmpty() ? null : LinkText.decode(names.getLast().replace('+', ' ')),
                 values(link, "x.pe").stream()
                         .flatMap(MagnetLink::peer)
