@@ -22,7 +22,7 @@ final class Connections {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
     private static final int MAX_DIALS_AT_ONCE = 16;
     private static final int MAX_BANS = 4096;
-    /** A swarm that is whole waits for takers, and dials an address again only after this. */
+    /** A swarm that is whole waits for takers, and waits this much longer before it dials an address again. */
     private static final long SEEDING_PAUSE_NANOS = 1_800_000_000_000L;
 
     private final TorrentSwarm swarm;
@@ -51,7 +51,8 @@ final class Connections {
 
     void dial() {
         int most = swarm.isClosed() ? 0 : Math.min(MAX_DIALS_AT_ONCE - dialling, network.room());
-        for (Endpoint address : addresses.take(most, MachineDriver.nowNanos())) {
+        for (Endpoint address :
+                addresses.take(most, MachineDriver.nowNanos() - (swarm.isWhole() ? SEEDING_PAUSE_NANOS : 0))) {
             dialling++;
             network.dial(address).onComplete(result -> {
                 dialling--;
@@ -174,9 +175,7 @@ final class Connections {
     private void ended(@Nullable Endpoint address, String why, @Nullable PeerSession session) {
         if (address != null) {
             long now = MachineDriver.nowNanos();
-            long notBefore = swarm.isWhole()
-                    ? now + SEEDING_PAUSE_NANOS
-                    : session == null ? now : bannedUntil.getOrDefault(session.peerId, now);
+            long notBefore = session == null ? now : bannedUntil.getOrDefault(session.peerId, now);
             addresses.ended(address, why, session != null && session.receivedBytes() > 0, notBefore, now);
         }
     }

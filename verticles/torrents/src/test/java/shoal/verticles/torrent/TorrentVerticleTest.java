@@ -1,6 +1,7 @@
 package shoal.verticles.torrent;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,6 +13,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -25,6 +27,8 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -247,6 +251,42 @@ class TorrentVerticleTest {
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));
+    }
+
+    @Test
+    void peersTellEachOtherOfTheSeeder() throws IOException {
+        TorrentLink link = bare(torrents.hybrid(), seeder("torrent.public=true").torrentAddress());
+        TorrentNode empty =
+                closing(new TorrentNode(directory.resolve("empty"), List.of(), List.of(), "torrent.public=true"));
+        empty.open(link);
+        assertArrived(node("torrent.public=true").fetch(bare(torrents.hybrid(), empty.torrentAddress())));
+    }
+
+    @Test
+    void aLinksTrackerIsNotContactedUnlessTheProcessIsPublic() throws IOException {
+        var asked = new LinkedBlockingQueue<String>();
+        HttpServer tracker = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        tracker.createContext("/", exchange -> {
+            asked.add(exchange.getRequestURI().getPath());
+            exchange.sendResponseHeaders(404, -1);
+        });
+        tracker.start();
+        open.push(() -> tracker.stop(0));
+        for (String name : List.of("private", "public")) {
+            try (var taker = new TorrentNode(
+                    directory.resolve(name), List.of(), List.of(), "torrent.public=" + name.equals("public"))) {
+                URI address =
+                        URI.create("http://127.0.0.1:" + tracker.getAddress().getPort() + "/" + name + "/announce");
+                assertArrived(taker.fetch(torrents.hybrid()
+                        .with(
+                                List.of(address),
+                                List.of(client(torrents.hybrid()).address()),
+                                List.of())));
+                if (name.equals("public")) {
+                    assertEquals("/public/announce", assertDoesNotThrow(() -> asked.poll(60, TimeUnit.SECONDS)));
+                }
+            }
+        }
     }
 
     @Test
