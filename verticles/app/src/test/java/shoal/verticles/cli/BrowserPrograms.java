@@ -24,9 +24,7 @@ public final class BrowserPrograms {
     /** Installs the packages of {@link #SOURCES}, and returns Node 22 or later: the one of .ci/run, or else that in the PATH. */
     public static String node() throws IOException, InterruptedException {
         ClientPrograms.installNpm(SOURCES);
-        Path installed = Path.of(
-                System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
-                "shoal-ci/node-22.22.3/bin/node");
+        Path installed = installedByCi("node-22.22.3/bin/node");
         String node = Files.isExecutable(installed) ? installed.toString() : "node";
         assumeTrue(
                 succeeds(List.of(node, "-e", "process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)")),
@@ -41,7 +39,14 @@ public final class BrowserPrograms {
         return Stream.concat(Stream.of(script), Stream.of(command)).toList();
     }
 
-    private static boolean succeeds(List<String> command) throws IOException, InterruptedException {
+    static Path installedByCi(String program) {
+        return Path.of(
+                System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
+                "shoal-ci",
+                program);
+    }
+
+    static boolean succeeds(List<String> command) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)

@@ -1,0 +1,56 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.cli.files.Models;
+
+/** Runs src/test/torrents/test_clients.py: libtorrent, aria2 and Transmission take from Shoal and give to it. */
+final class TorrentClientsIT {
+    @TempDir
+    Path directory;
+
+    @Test
+    void clientsTakeAndGive() throws Exception {
+        run(Program.MODEL);
+    }
+
+    @Test
+    @Tag("slow")
+    void clientsTakeAndGiveAPublishedModel() throws Exception {
+        PublishedModels.requireSmol();
+        run(Models.resolve(PublishedModels.SMOL));
+    }
+
+    private void run(Path model) throws Exception {
+        assumeTrue(
+                BrowserPrograms.succeeds(List.of(
+                        "sh",
+                        "-c",
+                        "/usr/bin/python3 -c 'import libtorrent' && command -v aria2c && command -v transmission-cli")),
+                "Debian's python3-libtorrent, aria2 or transmission-cli is not installed");
+        List<String> fetch = Program.command("fetch");
+        String report = ClientPrograms.run(
+                directory,
+                directory,
+                Map.of(
+                        "SHOAL_COMMAND",
+                        Program.JSON.writeValueAsString(fetch.subList(0, fetch.size() - 1)),
+                        "SHOAL_MODEL",
+                        model.toString(),
+                        "NEW_ARIA2",
+                        BrowserPrograms.installedByCi("aria2-1.37.0/bin/aria2c").toString()),
+                BrowserPrograms.offline(
+                        "/usr/bin/python3",
+                        Program.REPOSITORY
+                                .resolve("verticles/app/src/test/torrents/test_clients.py")
+                                .toString()));
+        assertTrue(report.contains("\nRan 8 tests"), report);
+    }
+}
