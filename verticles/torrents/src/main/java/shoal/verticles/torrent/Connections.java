@@ -26,6 +26,10 @@ final class Connections {
     private static final long SEEDING_PAUSE_NANOS = 1_800_000_000_000L;
 
     private final TorrentSwarm swarm;
+
+    /** libtorrent hangs up on a handshake that offers v2 for a v1 torrent, and a v1 link does not say which kind it names. */
+    private boolean upgradeRefused;
+
     private final TorrentNetwork network;
     private final PeerList addresses = new PeerList();
     private final Map<Hash160, PeerSession> sessions = new LinkedHashMap<>();
@@ -77,6 +81,7 @@ final class Connections {
         }
         wire.closed().onSuccess(why -> {
             if (!wire.isAdmitted()) {
+                upgradeRefused |= initiator && why.equals("closed the connection");
                 ended(
                         dialled,
                         why.equals("closed the connection") ? "closed the TCP connection before the handshake" : why,
@@ -84,7 +89,8 @@ final class Connections {
             }
         });
         if (initiator) {
-            wire.send(PeerMessage.Handshake.of(swarm.mayBeV2(), infoHash, network.peerId));
+            boolean v2 = upgradeRefused ? swarm.link().v2Hash() != null : swarm.mayBeV2();
+            wire.send(PeerMessage.Handshake.of(v2, infoHash, network.peerId));
         }
         wire.start();
     }
