@@ -116,6 +116,7 @@ final class MagnetIT {
                 0,
                 program.run("maker", "torrent", Program.MODEL.toString(), "--out", torrent.toString())
                         .awaitExit());
+        // A .torrent names no peer, so a second link does: the peers of all links serve every fetch.
         var rendezvous = program.role(
                 "rendezvous",
                 "rendezvous",

@@ -102,6 +102,7 @@ final class Catalog {
         boolean wasWhole = known != null && known.isWhole();
         boolean isKnown = known != null
                 && wasWhole
+                && !known.names.isEmpty() // A fetched file has all its pieces before it has a name.
                 && known.isCalled(file.metainfo().infoHash().hash());
         Seeded now = new Seeded(file.metainfo());
         if (file.isWhole()) {
