@@ -102,7 +102,7 @@ final class MachineRoles implements AutoCloseable {
                 .set("torrent.port=" + (running.isEmpty() ? shared.torrent().port() : 0)) // Only one role can have it.
                 .option("--advertise-addr", "quic.advertise", told)
                 .option("the roster", "cluster.name", book.roster().charter().cluster())
-                .set("cluster.eventBus=" + (book.isOwner() && shared.cluster().eventBus()))
+                .set("cluster.eventBus=" + hasBus())
                 .option(
                         "--relay",
                         "relay.use",
@@ -114,6 +114,15 @@ final class MachineRoles implements AutoCloseable {
         // here.
         started.running().peers().useRelays(relays(role));
         return started;
+    }
+
+    /** The bus is for roles on this machine that run from profiles. They come by loopback, which one address of a network does not include. */
+    private boolean hasBus() {
+        return book.isOwner()
+                && shared.cluster().eventBus()
+                && (shared.quic().isAnyAddress()
+                        || shared.quic().isLoopback()
+                        || shared.cluster().secretFile() != null);
     }
 
     /** By their models' names, in the order in which they started. */

@@ -171,4 +171,13 @@ final class JoinIT {
         assertEnds(porch, 0, "left \"kitchen\"");
         assertEquals(1, program.run("kitchen", "members", "--json").json().size());
     }
+
+    @Test
+    @Tag("slow")
+    void upListensOnOneAddressOfANetwork() throws Exception {
+        List<String> up =
+                Program.command("up", Program.MODEL.toString(), "--listen-addr", "10.88.0.1", "--no-port-mapping");
+        program.launch("one address", BrowserPrograms.offline(up.toArray(String[]::new)))
+                .awaitLine("ready on this machine");
+    }
 }
