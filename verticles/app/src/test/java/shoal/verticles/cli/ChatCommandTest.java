@@ -276,7 +276,7 @@ class ChatCommandTest {
         assertEquals(
                 JSON.readTree(out).get("tokens").size(),
                 replies.get(1).get("prompt_tokens").asInt());
-        run("Sure?\n", "chat", "--model", "G/model.gguf", "--grammar", "root ::= \" Yes\"");
+        run("Sure?\n", "chat", "G/model.gguf", "--grammar", "root ::= \" Yes\"");
         assertEquals("Yes\n\n", out);
     }
 

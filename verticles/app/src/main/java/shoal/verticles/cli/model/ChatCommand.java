@@ -9,14 +9,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 import shoal.bridge.generate.Drafter;
 import shoal.bridge.generate.Generation;
 import shoal.bridge.generate.GenerationRequest;
@@ -63,9 +66,22 @@ public final class ChatCommand implements Callable<Integer> {
     private static final List<String> COMMANDS =
             List.of("/help", "/image", "/reset", "/undo", "/again", "/history", "/system", "/quit");
 
-    @Option(names = "--model", required = true, paramLabel = "MODEL", description = Models.HELP)
+    @ArgGroup(multiplicity = "1")
     @SuppressWarnings("NullAway.Init")
-    private String modelName;
+    private Named named;
+
+    /** The model stands behind the command, or behind an option as in the other commands. */
+    static final class Named {
+        @Parameters(paramLabel = "MODEL", description = Models.HELP)
+        private @Nullable String plain;
+
+        @Option(names = "--model", paramLabel = "MODEL", description = "The same.")
+        private @Nullable String option;
+
+        String model() {
+            return plain != null ? plain : Objects.requireNonNull(option);
+        }
+    }
 
     @Option(
             names = "--template",
@@ -126,7 +142,7 @@ public final class ChatCommand implements Callable<Integer> {
         Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
         Sampling asked = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
-        try (FoundModel model = Models.find(modelName, linkOptions);
+        try (FoundModel model = Models.find(named.model(), linkOptions);
                 var display = new ArrivalDisplay(model);
                 LocalModel local = computeOptions.open(model, (_, _) -> tokens);
                 Drafter drafter = draftOptions.open(
@@ -140,7 +156,7 @@ public final class ChatCommand implements Callable<Integer> {
                 throw LocalModel.inFile(template == null ? model.label() : template, failure);
             }
             var pictures = new ChatPictures(
-                    () -> projectorOptions.find(modelName, model.path()),
+                    () -> projectorOptions.find(named.model(), model.path()),
                     PictureInput.of(local.header()),
                     computeOptions.threads(),
                     pictureTokens);
