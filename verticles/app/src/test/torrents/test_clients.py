@@ -77,10 +77,10 @@ def transmission(torrent, save_path):
     return start("transmission-cli", "-g", config, "-p", str(next(ports)), "-w", save_path, torrent)
 
 
-def make_torrent(path, flags):
+def make_torrent(path, flags, piece_bytes=256 << 10):
     storage = lt.file_storage()
     lt.add_files(storage, str(path))
-    creator = lt.create_torrent(storage, 256 << 10, flags)
+    creator = lt.create_torrent(storage, piece_bytes, flags)
     creator.add_tracker(TRACKER)
     lt.set_piece_hashes(creator, str(path.parent))
     torrent = path.parent / "theirs.torrent"
@@ -167,6 +167,14 @@ class Clients(unittest.TestCase):
         self.assert_fetched(fetch, None)
         self.assertEqual([], list((WORK / "from libtorrent/.shoal/torrents").glob("*.root")), "it went by SHA-1")
         seeder.pause()
+
+    def test_libtorrent_gives_a_v1_torrent_although_it_hangs_up_on_an_offer_of_v2(self):
+        path = Path(shutil.copy(MODEL, folder("old libtorrent") / "model.gguf"))
+        params = lt.add_torrent_params()
+        params.ti = lt.torrent_info(str(make_torrent(path, lt.create_torrent.v1_only, 128 << 10)))
+        seeder = libtorrent(params, path.parent)
+        link = f"magnet:?xt=urn:btih:{params.ti.info_hashes().v1}&x.pe={HERE}:{seeder.listen_port()}"
+        self.assert_fetched(start(*SHOAL, "fetch", link, "--json", "--out", "from old libtorrent"), "sha1")
 
     def test_aria2_gives_a_v1_torrent(self):
         source = folder("aria2 gives")

@@ -51,6 +51,6 @@ final class TorrentClientsIT {
                         Program.REPOSITORY
                                 .resolve("verticles/app/src/test/torrents/test_clients.py")
                                 .toString()));
-        assertTrue(report.contains("\nRan 8 tests"), report);
+        assertTrue(report.contains("\nRan 9 tests"), report);
     }
 }
