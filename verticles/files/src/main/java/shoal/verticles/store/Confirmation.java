@@ -30,7 +30,7 @@ public final class Confirmation {
                     file.name() + " matches the torrent's SHA-1 hashes, but its pieces root is " + file.piecesRoot()
                             + " and not the one that was asked for. It was deleted; get the link or the root from the model's publisher.");
         }
-        FileWriter.force(bytes, true);
+
         store.torrents().rememberRoot(standIn, file.piecesRoot());
         return store.replace(standIn.piecesRoot(), file, bytes);
     }

@@ -432,14 +432,23 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** A provisional file gives way to the whole one that was made of it, whose bytes lie on the store's disk. */
+    /** A provisional file gives way to the whole one that was made of it, whose bytes lie on the store's disk. It {@link #settle settles} like any other. */
     synchronized StoredFile replace(Hash256 standIn, Metainfo metainfo, Path bytes) throws IOException {
         StoreEntry entry = entry(standIn);
         Path place = freePlace(entry);
         forgetAllAt(place);
         FileWriter.moveOrCopy(bytes, place);
         remove(standIn);
-        return registerWhole(metainfo.named(String.valueOf(place.getFileName())), place, Fingerprint.of(place));
+        Metainfo named = metainfo.named(String.valueOf(place.getFileName()));
+        if (entries.containsKey(named.piecesRoot())) {
+            FileWriter.force(place, true);
+            return registerWhole(named, place, Fingerprint.of(place));
+        }
+        var whole =
+                StoreEntry.whole(named, place, FileChannel.open(place, StandardOpenOption.READ), Fingerprint.of(place));
+        put(whole);
+        beginSettling(whole);
+        return whole.view();
     }
 
     /** Under its name, unless a file lies there that is pinned or in use. */
@@ -486,11 +495,15 @@ public final class ShardStore implements AutoCloseable {
             }
             partials.delete(piecesRoot);
             if (!durably) {
-                entry.settling = true;
-                Thread.ofPlatform().daemon().name("store-settle").start(() -> settleLater(entry));
+                beginSettling(entry);
             }
             return entry.view();
         }
+    }
+
+    private void beginSettling(StoreEntry entry) {
+        entry.settling = true;
+        Thread.ofPlatform().daemon().name("store-settle").start(() -> settleLater(entry));
     }
 
     private void settleLater(StoreEntry entry) {

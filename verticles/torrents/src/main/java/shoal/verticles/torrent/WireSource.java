@@ -16,14 +16,18 @@ import shoal.codec.bittorrent.FileSpan;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.bittorrent.PeerMessage.Block;
 import shoal.codec.metainfo.Pieces;
+import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.peer.ForeignSources;
 import shoal.verticles.peer.Lease;
 
 /** One peer as a source of one fetch: it cuts the fetch's long requests into blocks, and gathers the answers into runs again. */
 final class WireSource implements ForeignPeer {
-    /** So much is handed on at a time at least: a small piece whole, and of a large one often enough for a slow peer not to seem stalled. */
+    /** The least that is handed on of a large piece. */
     private static final int MAX_UNIT_BYTES = 64 * 1024;
+
+    /** A piece that is handed on whole is not copied again. Parts go only after this, so that a slow peer does not seem stalled. */
+    private static final long PATIENCE_NANOS = 200_000_000L;
 
     final FileSpan span;
 
@@ -38,6 +42,7 @@ final class WireSource implements ForeignPeer {
     private final SequencedMap<Block, Run> waiting = new LinkedHashMap<>();
     private final Map<Block, Run> asked = new HashMap<>();
     private final Set<Run> touched = new LinkedHashSet<>();
+    private long deliveredNanos = MachineDriver.nowNanos();
     private boolean over;
 
     /** One request of the fetch. Its bytes lie in one piece of memory, so that the store writes neighbouring pieces at once. */
@@ -64,9 +69,20 @@ final class WireSource implements ForeignPeer {
             whole.set(at / unitBytes, missingBytes[at / unitBytes] == 0);
         }
 
-        void deliver() {
-            for (int first = whole.nextSetBit(0); first >= 0 && memory != null; ) {
-                int end = whole.nextClearBit(first);
+        /** Returns whether nothing is held back. */
+        boolean deliver(boolean parts) {
+            BitSet ready = (BitSet) whole.clone();
+            int unitsPerPiece = span.stored().pieceLength() / unitBytes;
+            for (int unit = 0; unit < missingBytes.length && !parts && openBlocks > 0; unit++) {
+                if (missingBytes[unit] > 0) {
+                    int first = unit - unit % unitsPerPiece;
+                    ready.clear(first, first + unitsPerPiece);
+                    unit = first + unitsPerPiece - 1;
+                }
+            }
+            for (int first = ready.nextSetBit(0); first >= 0 && memory != null; ) {
+                int end = ready.nextClearBit(first);
+                deliveredNanos = MachineDriver.nowNanos();
                 ByteBuffer data =
                         memory.bytes().slice(first * unitBytes, Math.min(size, end * unitBytes) - first * unitBytes);
                 fetch.arrived(
@@ -74,13 +90,14 @@ final class WireSource implements ForeignPeer {
                         (offset + first * (long) unitBytes) / Pieces.BLOCK_SIZE,
                         data,
                         memory.retain());
-                first = whole.nextSetBit(end);
+                first = ready.nextSetBit(end);
             }
-            whole.clear();
+            whole.andNot(ready);
             if (openBlocks == 0 && memory != null) {
                 memory.release();
                 memory = null;
             }
+            return whole.isEmpty();
         }
     }
 
@@ -201,8 +218,8 @@ final class WireSource implements ForeignPeer {
     void deliver() {
         if (!touched.isEmpty()) {
             session.wire.used();
-            touched.forEach(Run::deliver);
-            touched.clear();
+            boolean parts = MachineDriver.nowNanos() - deliveredNanos > PATIENCE_NANOS;
+            touched.removeIf(run -> run.deliver(parts));
         }
     }
 
