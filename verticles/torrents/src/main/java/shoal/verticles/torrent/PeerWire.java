@@ -25,6 +25,9 @@ final class PeerWire {
 
     private static final long UNREAD_NANOS = 60 * SECOND;
     private static final long IDLE_NANOS = 30 * SECOND;
+    /** A tab may be taking pieces on its other channels, which this wire does not see. */
+    private static final long TAB_IDLE_NANOS = 1800 * SECOND;
+
     private static final int MAX_UNSENT_BYTES = 16 << 20;
 
     interface Owner {
@@ -156,7 +159,7 @@ final class PeerWire {
     }
 
     boolean isIdle(long nowNanos) {
-        return nowNanos - usedNanos > IDLE_NANOS;
+        return nowNanos - usedNanos > (stream.transport() == ByteStream.Transport.WEBRTC ? TAB_IDLE_NANOS : IDLE_NANOS);
     }
 
     void tick(long nowNanos) {
