@@ -58,6 +58,15 @@ test("webtorrent in Chromium takes from Shoal and gives to it", async () => {
   await shoalTakes("from-chromium", node.magnet);
 });
 
+test("a tab without peers takes the file from Shoal's web server", async () => {
+  const node = lab.shoal("seed", file.name, "--http-port=0", "--out=.", `--set=upload.origins=${site}`);
+  children.push(node);
+  const [folder] = await node.says(/http:\S+\/files\//);
+  await node.says(/magnet:/);
+  const tab = await taker({ torrent: `${file.name}.torrent` }, { webSeeds: [folder] });
+  assert.equal((await tab.finish(file)).bySource.http, file.size);
+});
+
 test("webtorrent in Node takes from Shoal and gives to it", async (t) => {
   const [node, webtorrent] = [await seedModel(), await lab.startWebTorrent()];
   t.after(() => webtorrent.destroy());

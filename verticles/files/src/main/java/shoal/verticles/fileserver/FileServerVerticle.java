@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,7 @@ public final class FileServerVerticle extends VerticleBase {
     private final ShardStore store;
     private final CommandBus bus;
     private final boolean limited;
+    private final Set<String> origins;
     private final Map<String, Integer> connections = new HashMap<>();
     private final String host;
     private final int wantedPort;
@@ -61,6 +63,7 @@ public final class FileServerVerticle extends VerticleBase {
         this.store = store;
         this.bus = bus;
         this.limited = upload.bytesPerSecond() > 0 || upload.bytesPerSecondPerPeer() > 0;
+        origins = upload.allowedOrigins();
         this.host = host;
         this.wantedPort = port;
     }
@@ -138,6 +141,20 @@ public final class FileServerVerticle extends VerticleBase {
 
     private void answer(HttpServerRequest request) {
         HttpServerResponse response = request.response();
+        String origin = request.getHeader("Origin");
+        if (!origins.isEmpty()) {
+            response.putHeader("Vary", "Origin");
+        }
+        if (origin != null && (origins.contains("*") || origins.contains(origin))) {
+            response.putHeader("Access-Control-Allow-Origin", origin)
+                    .putHeader("Access-Control-Expose-Headers", "Content-Range");
+            if (request.method().equals(HttpMethod.OPTIONS)) { // Some browsers ask before they send a range.
+                response.putHeader("Access-Control-Allow-Headers", "Range")
+                        .setStatusCode(204)
+                        .end();
+                return;
+            }
+        }
         boolean isHead = request.method().equals(HttpMethod.HEAD);
         if (!isHead && !request.method().equals(HttpMethod.GET)) {
             response.setStatusCode(405).putHeader("Allow", "GET, HEAD").end();

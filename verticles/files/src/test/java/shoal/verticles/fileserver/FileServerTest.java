@@ -51,7 +51,11 @@ class FileServerTest {
         path = Files.write(directory.resolve("a b+c.gguf"), bytes);
         file = store.adopt(path).metainfo();
         server = new FileServerVerticle(
-                store, CommandBus.install(vertx), new Profile.Upload(0, 0, "127.0.0.1", 0), "127.0.0.1", 0);
+                store,
+                CommandBus.install(vertx),
+                new Profile.Upload(0, 0, "127.0.0.1", 0, List.of("http://localhost:8000/")),
+                "127.0.0.1",
+                0);
         vertx.deployVerticle(server)
                 .toCompletionStage()
                 .toCompletableFuture()
@@ -78,6 +82,21 @@ class FileServerTest {
             request.headers(headers);
         }
         return client.send(request.build(), HttpResponse.BodyHandlers.ofByteArray());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "GET, http://localhost:8000, 200, http://localhost:8000",
+        "OPTIONS, http://localhost:8000, 204, http://localhost:8000",
+        "GET, http://other.example, 200,",
+        "OPTIONS, http://other.example, 405,"
+    })
+    void onlyPagesOfTheNamedOriginsMayRead(String method, String origin, int status, String allowed) throws Exception {
+        HttpResponse<byte[]> answer = ask(method, "/files/" + file.infoHash(), "Origin", origin);
+        assertEquals(status, answer.statusCode());
+        assertEquals(
+                allowed,
+                answer.headers().firstValue("Access-Control-Allow-Origin").orElse(null));
     }
 
     /** RFC 9110, sections 14.1.2 and 14.2, with its examples of first, middle, last and suffix bytes. */

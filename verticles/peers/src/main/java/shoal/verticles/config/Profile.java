@@ -163,9 +163,7 @@ public record Profile(
 
         /** @throws ProfileException for an entry that is no origin */
         public Set<String> allowedOrigins() {
-            return origins.stream()
-                    .map(entry -> Api.origin("tracker.origins", entry))
-                    .collect(Collectors.toSet());
+            return Api.origins("tracker.origins", origins);
         }
 
         public int shortestIntervalSeconds() {
@@ -194,7 +192,13 @@ public record Profile(
             long bytesPerSecond,
             long bytesPerSecondPerPeer,
             String httpHost,
-            @Nullable Integer httpPort) {}
+            @Nullable Integer httpPort,
+            List<String> origins) {
+        /** @throws ProfileException for an entry that is no origin */
+        public Set<String> allowedOrigins() {
+            return Api.origins("upload.origins", origins);
+        }
+    }
 
     public record Download(long bytesPerSecond, long bytesPerSecondPerPeer, int connections, long memoryBytes) {}
 
@@ -285,14 +289,16 @@ public record Profile(
 
         /** @throws ProfileException for an entry that is no origin */
         public Set<String> allowedOrigins() {
-            return origins.stream().map(entry -> origin("api.origins", entry)).collect(Collectors.toSet());
+            return origins("api.origins", origins);
         }
 
         /** @throws ProfileException for an entry that is no origin */
         public Set<String> allowedPictureOrigins() {
-            return pictureOrigins.stream()
-                    .map(entry -> origin("api.pictureOrigins", entry))
-                    .collect(Collectors.toSet());
+            return origins("api.pictureOrigins", pictureOrigins);
+        }
+
+        private static Set<String> origins(String key, List<String> addresses) {
+            return addresses.stream().map(address -> origin(key, address)).collect(Collectors.toSet());
         }
 
         /** Reduces an address, as people copy it from a browser, to what the browser sends as Origin. */
