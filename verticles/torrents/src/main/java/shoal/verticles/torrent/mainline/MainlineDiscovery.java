@@ -135,7 +135,7 @@ public final class MainlineDiscovery implements Discovery {
         if (!all.isEmpty() && all.stream().allMatch(each -> each.swarm.isPublic())) {
             return true;
         }
-        all.forEach(each -> each.state = "not asked, since the torrent is private");
+
         node.feed(new MainlineNode.Forget(infoHash));
         return false;
     }
@@ -180,7 +180,7 @@ public final class MainlineDiscovery implements Discovery {
 
         @Override
         public String status() {
-            return "the Mainline DHT (" + state + ")";
+            return "the Mainline DHT (" + (swarm.isPublic() ? state : "not asked, since the torrent is private") + ")";
         }
 
         /** The DHT has no way to take leave; its nodes forget an address within half an hour. */

@@ -59,7 +59,11 @@ class MainlineDiscoveryTest {
             });
             assertEquals(new Endpoint("127.0.0.1", 1001), taker.nextFound());
             assertTrue(seen.stream().anyMatch(datagram -> datagram.contains("public")));
-            assertFalse(seen.stream().anyMatch(datagram -> datagram.contains("private")));
+            assertFalse(seen.stream()
+                    .anyMatch(datagram -> datagram.contains(never.infoHash().toLatin1())));
+            // The first question may leave before the torrent turns private; the announcement follows its answer.
+            assertFalse(seen.stream()
+                    .anyMatch(datagram -> datagram.contains("private") && datagram.contains("announce_peer")));
             assertEquals("the Mainline DHT (not asked, since the torrent is private)", on(context, ofLate::status));
         } finally {
             await(vertx.close());
