@@ -18,6 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
@@ -263,7 +264,10 @@ public final class SeedCommand implements Callable<Integer> {
                     file.metainfo().name(),
                     file.metainfo().infoHash(),
                     file.metainfo().length()));
-            VersionOptions.describe(links.of(file), entries.getLast());
+            TorrentLink link = links.of(file);
+            if (torrents != null) { // Without --public the line keeps exactly the shape that scripts know.
+                VersionOptions.describe(link, entries.getLast());
+            }
         }
         described.put("files", entries);
         return described;
