@@ -105,8 +105,8 @@ class Clients(unittest.TestCase):
         cls.large = WORK / "large.bin"
         cls.large.write_bytes(random.Random(1).randbytes(513 * 65536 + 5))
         tracker = start(*SHOAL, "tracker", MODEL, cls.large, "--listen-addr", HERE)
-        cls.hybrid = await_line(tracker, f"{MODEL.name}  magnet:").split()[-1]
-        large = await_line(tracker, "large.bin  magnet:")
+        links = dict(await_line(tracker, "  magnet:").split() for _ in range(2))
+        cls.hybrid, large = links[MODEL.name], links["large.bin"]
         cls.old_link = f"magnet:?xt=urn:btmh:1220{large.split('x.shoal=')[1][:64]}&tr={TRACKER}"
         cls.v1 = WORK / "v1.torrent"
         subprocess.run([*SHOAL, "torrent", "--v1", MODEL, "--out", cls.v1, "--tracker", TRACKER], check=True)
