@@ -44,7 +44,7 @@ public final class Relaunch {
 
     /**
      * Follows {@link #MOVER_FLAGS} where a command needs TLS or SHA-1: without C2, TLS runs at 25 MB/s. The high thresholds keep C2
-     * away from the rest, where it costs more than it gains. The profiles in the notes were taken without C2, and would hold each
+     * away from the rest, where it costs more than it gains, so C1 gathers no profiles for it: they cost a seeder a quarter of its processor time. The profiles in the notes were taken without C2, and would hold each
      * method at C1.
      */
     static final List<String> WEB_FLAGS = withEarlyIntrinsics(
@@ -55,6 +55,12 @@ public final class Relaunch {
             "-XX:Tier4CompileThreshold=3000000",
             "-XX:Tier4BackEdgeThreshold=8000000",
             "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-C1ProfileCalls",
+            "-XX:-C1ProfileBranches",
+            "-XX:-C1ProfileVirtualCalls",
+            "-XX:-C1ProfileInlinedCalls",
+            "-XX:-C1ProfileCheckcasts",
+            "-XX:TypeProfileLevel=0",
             "-XX:-AOTReplayTraining");
 
     public static final List<String> FLAGS = withEarlyIntrinsics(
