@@ -37,8 +37,8 @@ public final class Hash160 implements Comparable<Hash160> {
     /** Reads 40 hexadecimal digits. @throws MalformedException otherwise */
     public static Hash160 parse(String hex) {
         if (!hex.matches("\\p{XDigit}{40}")) {
-            throw new MalformedException(
-                    "a v1 info-hash has 40 hexadecimal digits, found " + hex.length() + " characters");
+            throw new MalformedException("a v1 info-hash has 40 hexadecimal digits, found " + hex.length()
+                    + " characters. Copy the whole link or hash.");
         }
         return new Hash160(HexFormat.of().parseHex(hex));
     }

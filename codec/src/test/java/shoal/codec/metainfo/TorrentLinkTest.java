@@ -106,7 +106,7 @@ class TorrentLinkTest {
             delimiter = '|',
             value = {
                 "magnet:?dn=x | Copy the whole link",
-                "magnet:?xt=urn:btih:54d7 | 40 hexadecimal digits",
+                "magnet:?xt=urn:btih:54d7 | 40 hexadecimal digits, found 4 characters. Copy the whole link",
                 "magnet:?xt=urn:btih:" + V1 + "&xt=urn:btih:80ec4b65e404504d10ac19908ebf424c0c0d011c | two torrents"
             })
     void refusesALinkThatNamesNoSingleTorrent(String text, String words) {
