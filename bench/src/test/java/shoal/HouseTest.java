@@ -421,7 +421,8 @@ class HouseTest {
                 "verticles.cli",
                 "verticles.config");
         may("bench.report");
-        may("bench", "bench.nat");
+        may("bench", "bench.nat", "bench.experts");
+        may("bench.experts", "bench.race", "bench.report", "bridge.make");
         may("bench.nat", "bench.report", "verticles.cli", "verticles.identity", "verticles.peer", "verticles.quic");
         may("bench.nat", "codec.base", "codec.wire");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");

@@ -6,6 +6,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
+import shoal.bench.experts.ExpertsCommand;
 import shoal.bench.gpu.GpuCommand;
 import shoal.bench.micro.HashCommand;
 import shoal.bench.micro.MatMulCommand;
@@ -28,6 +29,7 @@ import shoal.verticles.config.Home;
         mixinStandardHelpOptions = true,
         subcommands = {
             EngineCommand.class,
+            ExpertsCommand.class,
             TransferCommand.class,
             BrowserCommand.class,
             BandwidthCommand.class,

@@ -1,0 +1,5 @@
+/** Models larger than memory, kept prefixes, remote prefill and audits, measured in one run. */
+@NullMarked
+package shoal.bench.experts;
+
+import org.jspecify.annotations.NullMarked;
