@@ -47,6 +47,9 @@ record CheckpointConfig(
         rope.requireWholeHeads();
         keys.putInt("rope.dimension_count", headSize);
         rope.writeTo(keys);
+        if (family.has(CheckpointFamily.Trait.GRANITE_MIXTURE)) {
+            GraniteMixture.writeTo(keys, text);
+        }
         if (text.get("final_logit_softcapping").isPresent()) {
             keys.putFloat(
                     "final_logit_softcapping",

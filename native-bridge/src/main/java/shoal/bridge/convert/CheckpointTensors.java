@@ -146,6 +146,21 @@ final class CheckpointTensors implements ModelWriter.Source {
                         new Order(rows * columns, run -> run)));
     }
 
+    /** Two stacks of (experts, rows, columns), from one in which each expert has the rows of the first and then those of the second. */
+    void claimHalves(List<String> to, String from, long experts, long rows, long columns) {
+        Safetensors.Tensor stored = take(from, experts, 2 * rows, columns);
+        for (String name : to) {
+            int half = to.indexOf(name);
+            mappings.put(
+                    name,
+                    new Mapping(
+                            List.of(stored),
+                            List.of(experts, rows, columns),
+                            Transform.NONE,
+                            new Order(rows * columns, run -> 2 * run + half)));
+        }
+    }
+
     /** Leaves out the unclaimed tensors whose names begin so. */
     void drop(String prefix) {
         unclaimed.keySet().removeIf(name -> name.startsWith(prefix));

@@ -63,11 +63,16 @@ record DecoderCheckpoint(CheckpointFolder folder, CheckpointConfig config) imple
         tensors.claimLinear(to + "attn_k", from + "self_attn.k_proj", rotated, keys, hidden, qkvBias);
         tensors.claimLinear(to + "attn_v", from + "self_attn.v_proj", Transform.NONE, keys, hidden, qkvBias);
         tensors.claimLinear(to + "attn_output", from + "self_attn.o_proj", Transform.NONE, hidden, queries, outputBias);
-        tensors.claimLinear(
-                to + "ffn_gate", from + "mlp.gate_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
-        tensors.claimLinear(to + "ffn_up", from + "mlp.up_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
-        tensors.claimLinear(
-                to + "ffn_down", from + "mlp.down_proj", Transform.NONE, hidden, model.feedForward(), mlpBias);
+        if (family.has(Trait.GRANITE_MIXTURE)) {
+            GraniteMixture.claim(tensors, to, from, model);
+        } else {
+            tensors.claimLinear(
+                    to + "ffn_gate", from + "mlp.gate_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
+            tensors.claimLinear(
+                    to + "ffn_up", from + "mlp.up_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);
+            tensors.claimLinear(
+                    to + "ffn_down", from + "mlp.down_proj", Transform.NONE, hidden, model.feedForward(), mlpBias);
+        }
         new TreeMap<>(family.layerNorms())
                 .forEach((name, stored) -> claimNorm(tensors, to + name, from + stored, hidden));
         if (family.has(Trait.QK_NORM)) {

@@ -71,7 +71,8 @@ public final class Architectures {
                 LlamaArchitecture.MISTRAL,
                 Qwen2Architecture.QWEN2,
                 Qwen3Architecture.QWEN3,
-                Gemma3Architecture.GEMMA3);
+                Gemma3Architecture.GEMMA3,
+                GraniteArchitecture.MIXTURE);
     }
 
     /** What {@code general.architecture} may be. */

@@ -41,7 +41,9 @@ public record CheckpointFamily(
         /** Q and K are normalised head by head. */
         QK_NORM,
         /** The checkpoint stores each norm weight minus one. */
-        ZERO_CENTRED_NORMS
+        ZERO_CENTRED_NORMS,
+        /** Granite's factors, and its experts in place of the feed-forward block. */
+        GRANITE_MIXTURE
     }
 
     /**

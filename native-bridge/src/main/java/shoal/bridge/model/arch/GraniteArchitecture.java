@@ -1,5 +1,7 @@
 package shoal.bridge.model.arch;
 
+import java.util.Map;
+import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
@@ -12,6 +14,30 @@ import shoal.codec.base.MalformedException;
 
 /** Granite 3, dense or with experts: embedding, residual branches, scores and logits have factors of their own. */
 record GraniteArchitecture(String name) implements Architecture {
+    static final CheckpointFamily MIXTURE = new CheckpointFamily(
+            "Granite 3 MoE",
+            "granitemoe",
+            Map.of("granitemoe", "GraniteMoeForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(CheckpointFamily.Trait.INTERLEAVED_ROPE, CheckpointFamily.Trait.GRANITE_MIXTURE),
+            Map.of(
+                    "max_position_embeddings",
+                    2_048,
+                    "num_local_experts",
+                    8,
+                    "num_experts_per_tok",
+                    2,
+                    "attention_multiplier",
+                    1,
+                    "embedding_multiplier",
+                    1,
+                    "residual_multiplier",
+                    1,
+                    "logits_scaling",
+                    1),
+            null);
+
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);
