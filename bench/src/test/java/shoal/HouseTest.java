@@ -72,6 +72,8 @@ class HouseTest {
         may("codec.metainfo", "codec.base");
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
+        may("codec.expert", "codec.base", "codec.gguf");
+        may("verticles.cli.model", "bridge.expert", "codec.expert");
         may("codec.wake", "codec.base");
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
@@ -111,6 +113,8 @@ class HouseTest {
         may("bridge.model", "bridge.kernel", "bridge.kernel.scalar", "bridge.library", "codec.base", "codec.gguf");
         may("bridge.model.arch", "bridge.model", "bridge.kernel", "codec.base", "codec.gguf");
         may("bridge.model.text", "bridge.model.text.jinja", "codec.base", "codec.gguf");
+        may("bridge.expert", "bridge.kernel", "bridge.library", "bridge.model");
+        may("bridge.expert", "codec.base", "codec.expert", "codec.gguf");
         may("bridge.model.text.jinja");
         may(
                 "bridge.model.text.reply",

@@ -29,6 +29,17 @@ public interface CompiledStage extends AutoCloseable {
         throw new UnsupportedOperationException("these kernels compute whole stages alone");
     }
 
+    /**
+     * Computes one routed expert for another machine, unweighted. Any thread may call it, also while a batch runs.
+     *
+     * @param mixture counts the stage's layers that have experts
+     * @param inputs (tokens, hidden), as is the result
+     * @throws UnsupportedOperationException if these kernels run on a device
+     */
+    default float[] runExpert(int mixture, int expert, float[] inputs) {
+        throw new UnsupportedOperationException("these kernels compute whole stages alone");
+    }
+
     /** How many of a row's highest logits it picks by itself, at most; 0 if it gives whole rows alone. */
     default int mostPicks() {
         return 0;

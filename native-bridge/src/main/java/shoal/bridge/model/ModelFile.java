@@ -32,6 +32,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     private final Map<String, MemorySegment> tensors;
     private final Presence presence;
     private final List<MemorySegment> mapped;
+    private final List<Path> paths;
     private @Nullable PageSettling settling;
 
     private ModelFile(
@@ -39,7 +40,9 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             Gguf header,
             Map<String, MemorySegment> tensors,
             List<MemorySegment> mapped,
+            List<Path> paths,
             Presence presence) {
+        this.paths = paths;
         this.presence = presence;
         this.mapped = mapped;
         this.arena = arena;
@@ -62,6 +65,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             }
             List<MemorySegment> mapped = new ArrayList<>();
             List<Gguf> headers = new ArrayList<>();
+            List<Path> paths = new ArrayList<>();
             for (String part : SplitSet.fileNames(name.toString())) {
                 if (Files.exists(file) && Files.notExists(file.resolveSibling(part))) {
                     throw new IOException(file.resolveSibling(part)
@@ -69,16 +73,18 @@ public final class ModelFile implements TensorSource, AutoCloseable {
                 }
                 MemorySegment bytes = map(file.resolveSibling(part), arena);
                 mapped.add(bytes);
+                paths.add(file.resolveSibling(part));
                 headers.add(GgufReader.read(bytes, part));
             }
-            return open(arena, name.toString(), mapped, headers);
+            return open(arena, name.toString(), paths, mapped, headers);
         } catch (Throwable failure) {
             arena.close();
             throw failure;
         }
     }
 
-    private static ModelFile open(Arena arena, String name, List<MemorySegment> mapped, List<Gguf> headers) {
+    private static ModelFile open(
+            Arena arena, String name, List<Path> paths, List<MemorySegment> mapped, List<Gguf> headers) {
         SplitSet set;
         try {
             set = SplitSet.of(headers);
@@ -91,7 +97,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             TensorInfo tensor = infos.get(i);
             tensors.put(tensor.name(), mapped.get(set.fileOf(i)).asSlice(set.offsetOf(i), tensor.sizeBytes()));
         }
-        return new ModelFile(arena, set.whole(), tensors, mapped, Presence.ALL);
+        return new ModelFile(arena, set.whole(), tensors, mapped, List.copyOf(paths), Presence.ALL);
     }
 
     /**
@@ -116,7 +122,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             for (TensorInfo tensor : header.tensors()) {
                 tensors.put(tensor.name(), bytes.asSlice(header.fileOffset(tensor), tensor.sizeBytes()));
             }
-            return new ModelFile(arena, header, tensors, List.of(bytes), presence);
+            return new ModelFile(arena, header, tensors, List.of(bytes), List.of(file), presence);
         } catch (Throwable failure) {
             arena.close();
             throw failure;
@@ -146,6 +152,25 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     @Override
     public Gguf header() {
         return header;
+    }
+
+    /** Where the file, or each file of the set, lay when it was opened. */
+    public List<Path> paths() {
+        return paths;
+    }
+
+    /** One of the {@link #paths}, and an offset in it. */
+    public record Location(Path path, long offset) {}
+
+    public Location locate(TensorInfo tensor) {
+        long address = placeOf(tensor).address();
+        for (int i = 0; i < mapped.size(); i++) {
+            long offset = address - mapped.get(i).address();
+            if (offset >= 0 && offset < mapped.get(i).byteSize()) {
+                return new Location(paths.get(i), offset);
+            }
+        }
+        throw new IllegalArgumentException("tensor " + tensor.name() + " has no bytes");
     }
 
     /** Where a tensor lies, whether its bytes have come or not. */

@@ -211,6 +211,11 @@ public final class Stage implements AutoCloseable {
         return compiled.placement();
     }
 
+    /** As {@link CompiledStage#runExpert}. */
+    public float[] runExpert(int mixture, int expert, float[] inputs) {
+        return compiled.runExpert(mixture, expert, inputs);
+    }
+
     /** Keys and values of a new sequence, empty; the caller closes it. */
     public SequenceMemory openSequence() {
         return compiled.openSequence(contextLength);

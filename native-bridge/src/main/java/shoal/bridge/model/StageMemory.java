@@ -35,6 +35,11 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snaps
         return new StageMemory(bytes, shape.bytesPerPosition(), shape.snapshotBytes());
     }
 
+    /** Without weights that stay on the disk or with peers. */
+    public StageMemory less(long pagedOutBytes) {
+        return new StageMemory(weightsBytes - pagedOutBytes, cacheBytesPerToken, snapshotBytes);
+    }
+
     /** With so many sequences of so many positions each, and no snapshots. */
     public long totalBytes(int sequences, int positions) {
         return weightsBytes + sequences * (cacheBytesPerToken * positions + snapshotBytes);

@@ -4,6 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ArrivingRows;
+import shoal.bridge.kernel.PagedWeights;
+import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 
@@ -37,6 +39,16 @@ public interface TensorSource {
     /** What kernels wait with before they read rows of a {@link #place}, counted from {@code firstRow}; null if they need not wait. */
     default @Nullable ArrivingRows arriving(TensorInfo tensor, int firstRow, long rowBytes) {
         return null;
+    }
+
+    /** The stand-in for a tensor of stacked experts that are paged; null for a tensor that is read where it lies. */
+    default @Nullable PagedWeights paged(TensorInfo tensor, int rows, int columns) {
+        return null;
+    }
+
+    /** How many bytes of these layers' experts are not in memory at any one time. */
+    default long pagedOutBytes(LayerRange layers) {
+        return 0;
     }
 
     /** Whether {@link #readVectors} has anything to do for the layers up to this one. */

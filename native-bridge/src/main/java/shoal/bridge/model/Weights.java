@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.base.LayerRange;
@@ -232,6 +233,15 @@ public final class Weights {
     }
 
     private PreparedWeights prepare(TensorInfo tensor, int firstRow, int rows, int columns) {
+        PagedWeights paged = source.paged(tensor, rows, columns);
+        if (paged != null) {
+            if (!kernels.readsWeightsInPlace()) {
+                throw new IllegalArgumentException(
+                        "experts are paged on the CPU only, and the kernels are " + kernels.name()
+                                + ". Set compute.device (--device) to cpu, or compute.expertBytes (--expert-bytes) to 0.");
+            }
+            return paged;
+        }
         long rowBytes = tensor.type().sizeBytes(columns);
         MemorySegment bytes = source.place(tensor).asSlice(firstRow * rowBytes, rows * rowBytes);
         ArrivingRows arriving = source.arriving(tensor, firstRow, rowBytes);

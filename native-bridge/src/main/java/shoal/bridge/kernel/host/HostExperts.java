@@ -5,67 +5,102 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.Slot;
 
-/** Runs each chosen expert once, for all of its tokens. All layers share the scratch buffers. */
+/**
+ * Runs each chosen expert once, for all of its tokens. Their results are summed by rank at the end, so the order in which paged experts
+ * arrive changes no bit. All layers share the scratch buffers.
+ */
 final class HostExperts {
-    /** Gate and up are the same matrix where a file fuses them. */
-    private record Layer(
-            int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op.@Nullable Gating gating, float limit) {}
+    /**
+     * One layer of one batch.
+     *
+     * @param order the assignments, each a token's row times {@code used} plus its rank, sorted by their expert in the upper half
+     * @param starts where each chosen expert's assignments begin in that order, and the end
+     * @param parts a result for each assignment
+     */
+    private record Work(ExpertLayer layer, float[] in, long[] order, int[] starts, int used, float[] parts) {
+        int expert(int chosen) {
+            return (int) (order[starts[chosen]] >> Integer.SIZE);
+        }
 
-    private record Work(Layer layer, Slot in, long[] order, int used, float[] parts) {}
+        int[] experts() {
+            return IntStream.range(0, starts.length - 1).map(this::expert).toArray();
+        }
 
-    private record Purpose(String name, int width) {}
+        int tokens(int chosen) {
+            return starts[chosen + 1] - starts[chosen];
+        }
+
+        float[] gather(int chosen, float[] inputs) {
+            int hidden = layer.hidden();
+            for (int i = 0; i < tokens(chosen); i++) {
+                System.arraycopy(in, (int) order[starts[chosen] + i] / used * hidden, inputs, i * hidden, hidden);
+            }
+            return inputs;
+        }
+
+        void scatter(int chosen, float[] results) {
+            int hidden = layer.hidden();
+            for (int i = 0; i < tokens(chosen); i++) {
+                System.arraycopy(results, i * hidden, parts, (int) order[starts[chosen] + i] * hidden, hidden);
+            }
+        }
+    }
 
     /** With fewer, one expert that many tokens choose would keep the other threads waiting. */
     private static final int EXPERTS_PER_THREAD = 8;
 
-    private final Map<Thread, HostExperts> alone = new ConcurrentHashMap<>();
+    private record Purpose(String name, int width) {}
+
+    private final Map<Thread, ExpertArithmetic> alone = new ConcurrentHashMap<>();
     private final Map<Purpose, HostBuffer> scratch = new HashMap<>();
+    private final ExpertArithmetic together;
+    private final ExpertLookahead lookahead;
     private final MatrixProducts products;
     private final HostSlots slots;
     private final HostOperations operations;
     private final ComputePool pool;
 
-    HostExperts(HostSlots slots, HostOperations operations, ComputePool pool) {
+    HostExperts(HostSlots slots, HostOperations operations, ComputePool pool, ExpertLookahead lookahead) {
         this.slots = slots;
         this.operations = operations;
         this.pool = pool;
+        this.lookahead = lookahead;
         products = new MatrixProducts(operations, pool);
+        together = new ExpertArithmetic(operations, pool);
     }
 
-    void run(Op.Experts op, int rows) {
+    void run(Op.Experts op, BatchRows tokens) {
+        int rows = tokens.count();
         HostBuffer logits = scratch("logits", op.experts());
-        products.multiply(List.of(product(op.router(), 0, logits)), slots.buffer(op.in()), rows);
+        products.multiply(List.of(ExpertArithmetic.product(op.router(), 0, logits)), slots.buffer(op.in()), rows);
         float[] choices = scratch("choices", 2 * op.used()).overwrite(rows);
         var router = new Router(Routing.plain(Routing.Score.SOFTMAX, op.normalise()), op.experts(), op.used());
         for (int t = 0; t < rows; t++) {
             router.route(logits.values(), t, 0, choices);
         }
-        var layer = new Layer(op.experts(), op.gate(), op.up(), op.down(), op.gating(), Float.POSITIVE_INFINITY);
-        run(layer, op.in(), choices, op.used(), op.out(), rows);
+        run(op, op.in(), choices, op.used(), op.out(), tokens);
     }
 
-    void run(ProductOp.Mixture op, int rows) {
-        var layer = new Layer(
-                op.experts(),
-                new Op.Linear(Objects.requireNonNullElse(op.gate(), op.up()), null),
-                new Op.Linear(op.up(), null),
-                new Op.Linear(op.down(), null),
-                op.gating(),
-                op.limit());
-        run(layer, op.in(), slots.read(op.choices()), op.used(), op.out(), rows);
+    void run(ProductOp.Mixture op, BatchRows tokens) {
+        run(op, op.in(), slots.read(op.choices()), op.used(), op.out(), tokens);
     }
 
-    private void run(Layer layer, Slot in, float[] choices, int used, Slot out, int rows) {
+    private void run(Op op, Slot in, float[] choices, int used, Slot out, BatchRows tokens) {
+        ExpertLayer layer = Objects.requireNonNull(ExpertLayer.of(op));
+        int rows = tokens.count();
         int hidden = in.width();
-        // Sorting by expert, in the upper half, brings the assignments of each together.
         long[] order = new long[rows * used];
         Arrays.setAll(order, i -> (long) choices[i / used * 2 * used + i % used] << Integer.SIZE | i);
         Arrays.sort(order);
@@ -73,22 +108,15 @@ final class HostExperts {
         int[] starts = IntStream.rangeClosed(0, order.length)
                 .filter(i -> i == 0 || i == order.length || order[i] >> Integer.SIZE != order[i - 1] >> Integer.SIZE)
                 .toArray();
-        var work = new Work(layer, in, order, used, parts);
-        int chosen = starts.length - 1;
-        for (Op.Linear matrix : List.of(layer.gate(), layer.up(), layer.down())) {
-            awaitChosen((HostWeights) matrix.weights(), layer.experts(), order);
-        }
-        if (rows == 1 ? chosen % pool.threads() == 0 : chosen >= EXPERTS_PER_THREAD * pool.threads()) {
-            // Threads that take whole experts meet once for the layer, and not several times for each expert.
-            pool.run(
-                    chosen,
-                    i -> alone.computeIfAbsent(
-                                    Thread.currentThread(), _ -> new HostExperts(slots, operations, new ComputePool(1)))
-                            .runExpert(work, starts[i], starts[i + 1]));
+        var work = new Work(layer, slots.read(in), order, starts, used, parts);
+        PagedWeights paged = layer.paged();
+        if (paged == null) {
+            runMapped(work, rows);
         } else {
-            for (int i = 0; i < chosen; i++) {
-                runExpert(work, starts[i], starts[i + 1]);
+            for (long each : order) {
+                paged.paging().chosen(tokens.sequence((int) each / used), paged.layer(), (int) (each >> Integer.SIZE));
             }
+            runPaged(work, paged, tokens, () -> lookahead.routed(op, choices, rows));
         }
         float[] sums = slots.overwrite(out, rows);
         pool.ranges(rows, pool.pieces(4L * order.length * hidden), (from, to) -> {
@@ -107,70 +135,111 @@ final class HostExperts {
         });
     }
 
-    /** Waits on the calling thread for all chosen experts together; the pool's threads then find theirs there. */
-    private static void awaitChosen(HostWeights stacked, int experts, long[] order) {
-        if (stacked.arriving() != null) {
-            int rows = stacked.rows() / experts;
-            stacked.await(
-                    Arrays.stream(order)
-                            .mapToInt(each -> (int) (each >> Integer.SIZE) * rows)
-                            .distinct()
-                            .toArray(),
-                    rows);
-        }
-    }
-
-    private void runExpert(Work work, int first, int end) {
-        int hidden = work.in().width();
-        long[] order = work.order();
-        HostBuffer gathered = scratch("gathered", hidden);
-        float[] inputs = gathered.overwrite(end - first);
-        for (int i = first; i < end; i++) {
-            System.arraycopy(
-                    slots.read(work.in()), (int) order[i] / work.used() * hidden, inputs, (i - first) * hidden, hidden);
-        }
-        float[] results = feedForward(work.layer(), (int) (order[first] >> Integer.SIZE), gathered, end - first);
-        for (int i = first; i < end; i++) {
-            System.arraycopy(results, (i - first) * hidden, work.parts(), (int) order[i] * hidden, hidden);
-        }
-    }
-
-    private float[] feedForward(Layer layer, int expert, HostBuffer in, int rows) {
-        int width = layer.down().weights().columns();
-        int stride = layer.up().weights().rows() / layer.experts();
-        int size = rows * width;
-        HostBuffer inner = scratch("gate", width);
-        Op.Gating gating = layer.gating();
-        if (gating == null) {
-            products.multiply(List.of(product(layer.up(), expert * stride, inner)), in, rows);
-            operations.map(ElementMap.SQUARED_RELU, 0, 0, inner.change(), 0, size);
-        } else {
-            HostBuffer up = scratch("up", width);
-            products.multiply(
-                    List.of(
-                            product(layer.gate(), expert * stride, inner),
-                            product(layer.up(), (expert + 1) * stride - width, up)),
-                    in,
-                    rows);
-            float[] gates = inner.change();
-            if (Float.isFinite(layer.limit())) {
-                operations.map(ElementMap.CLAMP, Float.NEGATIVE_INFINITY, layer.limit(), gates, 0, size);
-                operations.map(ElementMap.CLAMP, -layer.limit(), layer.limit(), up.change(), 0, size);
+    private void runMapped(Work work, int rows) {
+        ExpertLayer layer = work.layer();
+        for (Op.Linear matrix : List.of(layer.gate(), layer.up(), layer.down())) {
+            // This thread waits for all experts of a file that still arrives, so that they travel together.
+            if (matrix.weights() instanceof HostWeights stacked && stacked.arriving() != null) {
+                int each = stacked.rows() / layer.experts();
+                stacked.await(
+                        Arrays.stream(work.experts())
+                                .map(expert -> expert * each)
+                                .toArray(),
+                        each);
             }
-            pool.ranges(
-                    size, pool.pieces(8L * size), (from, to) -> operations.gate(gates, up.values(), gating, from, to));
         }
-        HostBuffer down = scratch("down", in.width());
-        products.multiply(List.of(product(layer.down(), expert * in.width(), down)), inner, rows);
-        return down.values();
+        forEach(
+                work.starts().length - 1,
+                rows,
+                (chosen, arithmetic) -> run(work, chosen, layer, work.expert(chosen), arithmetic));
+    }
+
+    /** @param asked runs once the experts are asked for, so that guesses queue behind them */
+    private void runPaged(Work work, PagedWeights paged, BatchRows tokens, Runnable asked) {
+        int[] experts = work.experts();
+        Map<Integer, CompletableFuture<float[]>> elsewhere = new HashMap<>();
+        for (int i = 0; i < experts.length; i++) {
+            int chosen = i;
+            int count = work.tokens(chosen);
+            CompletableFuture<float[]> result = paged.paging()
+                    .computeElsewhere(
+                            paged.layer(),
+                            experts[i],
+                            count,
+                            () -> work.gather(
+                                    chosen, new float[count * work.layer().hidden()]));
+            if (result != null) {
+                elsewhere.put(experts[i], result);
+            }
+        }
+        runHere(
+                work,
+                paged,
+                Arrays.stream(experts)
+                        .filter(expert -> !elsewhere.containsKey(expert))
+                        .toArray(),
+                tokens,
+                asked);
+        var failed = IntStream.builder();
+        elsewhere.forEach((expert, result) -> {
+            try {
+                work.scatter(Arrays.binarySearch(experts, expert), result.join());
+            } catch (CompletionException | CancellationException _) {
+                failed.add(expert);
+            }
+        });
+        int[] fetched = failed.build().toArray();
+        if (fetched.length > 0) {
+            runHere(work, paged, fetched, tokens, () -> {});
+        }
+    }
+
+    private void runHere(Work work, PagedWeights paged, int[] wanted, BatchRows tokens, Runnable asked) {
+        int[] experts = work.experts();
+        try (ExpertPaging.Turn turn = paged.paging().need(paged.layer(), wanted)) {
+            asked.run();
+            while (turn.awaited().length > 0) {
+                List<? extends ExpertPaging.Resident> ready = turn.next(Long.MAX_VALUE);
+                forEach(
+                        ready.size(),
+                        tokens.count(),
+                        (i, arithmetic) -> run(
+                                work,
+                                Arrays.binarySearch(experts, ready.get(i).expert()),
+                                work.layer().only(ready.get(i)),
+                                0,
+                                arithmetic));
+            }
+        }
+    }
+
+    private interface Body {
+        void run(int index, ExpertArithmetic arithmetic);
+    }
+
+    private void forEach(int experts, int rows, Body body) {
+        if (rows == 1 ? experts % pool.threads() == 0 : experts >= EXPERTS_PER_THREAD * pool.threads()) {
+            // Threads that take whole experts meet once for the layer, and not several times for each expert.
+            pool.run(
+                    experts,
+                    i -> body.run(
+                            i,
+                            alone.computeIfAbsent(
+                                    Thread.currentThread(),
+                                    _ -> new ExpertArithmetic(operations, new ComputePool(1)))));
+        } else {
+            for (int i = 0; i < experts; i++) {
+                body.run(i, together);
+            }
+        }
+    }
+
+    private static void run(Work work, int chosen, ExpertLayer layer, int expert, ExpertArithmetic arithmetic) {
+        work.gather(chosen, arithmetic.input(layer.hidden(), work.tokens(chosen)));
+        work.scatter(chosen, arithmetic.run(layer, expert, work.tokens(chosen)));
     }
 
     private HostBuffer scratch(String name, int width) {
         return scratch.computeIfAbsent(new Purpose(name, width), purpose -> new HostBuffer(purpose.width()));
-    }
-
-    /** Takes as many of a matrix's rows, from firstRow on, as out is wide. */
-    private static MatrixProducts.Product product(Op.Linear linear, int firstRow, HostBuffer out) {
-        return new MatrixProducts.Product((HostWeights) linear.weights(), linear.bias(), firstRow, out);
     }
 }

@@ -42,6 +42,8 @@ final class HostStage implements CompiledStage {
     private final HostSlots slots;
     private final HostRopes ropes;
     private final HostExperts experts;
+    private final ExpertLookahead lookahead;
+    private final SingleExperts singleExperts;
     private final RowOperations rowOperations;
     private final StateOperations states;
     private final RowAttention rowAttention;
@@ -64,7 +66,9 @@ final class HostStage implements CompiledStage {
         needsWholeTexts = program.needsWholeTexts();
         slots = new HostSlots(buffers);
         ropes = new HostRopes(slots, pool);
-        experts = new HostExperts(slots, operations, pool);
+        lookahead = new ExpertLookahead(program.body(), slots, operations, products);
+        experts = new HostExperts(slots, operations, pool, lookahead);
+        singleExperts = new SingleExperts(program.body(), operations);
         rowOperations = new RowOperations(slots, operations, pool, ropes);
         states = new StateOperations(cache, slots, operations, pool);
         rowAttention = new RowAttention(program.cache(), slots, operations, pool);
@@ -77,6 +81,11 @@ final class HostStage implements CompiledStage {
     @Override
     public SequenceMemory openSequence(int capacity) {
         return new HostSequence(cache, capacity);
+    }
+
+    @Override
+    public float[] runExpert(int mixture, int expert, float[] inputs) {
+        return singleExperts.run(mixture, expert, inputs);
     }
 
     @Override
@@ -226,6 +235,9 @@ final class HostStage implements CompiledStage {
 
     private void compute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
         for (int i = 0; i < ops.size(); ) {
+            if (!lookahead.isEmpty()) {
+                lookahead.before(ops.get(i), rows);
+            }
             i += execute(ops.subList(i, ops.size()), rows, batch, tokens);
         }
     }
@@ -284,8 +296,8 @@ final class HostStage implements CompiledStage {
                         rows,
                         sum.width());
             case Op.SelectRows(Slot in, Slot out) -> select(buffer(in), buffer(out), batch.logitRows());
-            case Op.Experts op -> experts.run(op, rows);
-            case ProductOp.Mixture op -> experts.run(op, rows);
+            case Op.Experts op -> experts.run(op, tokens);
+            case ProductOp.Mixture op -> experts.run(op, tokens);
             case ProductOp.PerHead op ->
                 products.multiplyPerHead((HostWeights) op.stacked(), buffer(op.in()), buffer(op.out()), rows);
             case ProductOp.Lookup(PreparedWeights table, Slot ids, Slot out) ->

@@ -145,7 +145,7 @@ public final class Architectures {
         Weights weights = new Weights(source, settings.kernels());
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, StageExtras.blocks(header));
-        StageMemory memory = StageMemory.of(header, layout, range, cacheType);
+        StageMemory memory = StageMemory.of(header, layout, range, cacheType).less(source.pagedOutBytes(range));
         Stage.Extras extras = new StageExtras(
                         source, layout, new StageSettings(settings.kernels(), contextLength, cacheType))
                 .of(range, weights);

@@ -230,7 +230,8 @@ public record Profile(
             int contextLength,
             String cache,
             long replayBytes,
-            long copyBytes) {
+            long copyBytes,
+            long expertBytes) {
         public int threadCount() {
             return threads == 0 ? Runtime.getRuntime().availableProcessors() : threads;
         }

@@ -54,6 +54,13 @@ final class ComputeOptions {
             description = "Computing threads, 0 for one a core.")
     private int threads;
 
+    @Option(
+            names = "--expert-bytes",
+            paramLabel = "BYTES",
+            description = "Most that a mixture's experts may take in memory, such as 4G; the others come from the disk."
+                    + " Without it, experts are paged where the model would not fit otherwise.")
+    private @Nullable String expertBytes;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MemoryOptions memoryOptions;
@@ -80,8 +87,14 @@ final class ComputeOptions {
                                 "--context is " + context + ", allowed are 1.." + trained + " for this model");
                     }
                     long most = Math.min(maxContext(), positions.applyAsLong(header, tokenizer));
+                    long experts = memoryOptions.limitExperts(
+                            header,
+                            expertBytes == null ? 0 : MemoryOptions.bytes("--expert-bytes", expertBytes),
+                            most,
+                            cacheType);
                     memoryOptions.requireWholeModel(header, most, cacheType);
                     snapshots = memoryOptions.mostSnapshots(header, most, cacheType);
+                    return experts;
                 });
         opened.generator().limitSnapshots(snapshots);
         return opened;
@@ -110,8 +123,10 @@ final class ComputeOptions {
                 SplitKernels.AS_MANY_AS_FIT,
                 LocalModel.DEFAULT_CACHE,
                 maxContext(),
-                (header, _) -> memoryOptions.requireDraftFor(
-                        model.header(), header, Math.min(maxContext(), positions), cacheType));
+                (header, _) -> {
+                    memoryOptions.requireDraftFor(model.header(), header, Math.min(maxContext(), positions), cacheType);
+                    return 0;
+                });
     }
 
     /** The kernels by name, or null for the fastest. */

@@ -5,8 +5,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.BiConsumer;
+import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.expert.ExpertCache;
+import shoal.bridge.expert.PagedModel;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -35,9 +37,11 @@ public final class LocalModel implements AutoCloseable {
 
     private final ModelFile file;
     private final Kernels kernels;
+    private final @Nullable ExpertCache experts;
     private final LocalGenerator generator;
 
-    private LocalModel(ModelFile file, Kernels kernels, LocalGenerator generator) {
+    private LocalModel(ModelFile file, Kernels kernels, @Nullable ExpertCache experts, LocalGenerator generator) {
+        this.experts = experts;
         this.file = file;
         this.kernels = kernels;
         this.generator = generator;
@@ -52,7 +56,7 @@ public final class LocalModel implements AutoCloseable {
                 SplitKernels.AS_MANY_AS_FIT,
                 DEFAULT_CACHE,
                 ModelConfig.MAX_CONTEXT,
-                (_, _) -> {});
+                (_, _) -> 0);
     }
 
     /**
@@ -61,7 +65,7 @@ public final class LocalModel implements AutoCloseable {
      * @param deviceLayers how many layers devices take, or {@link SplitKernels#AS_MANY_AS_FIT}
      * @param cacheType how keys and values are kept: f32, f16 or q8_0
      * @param maxContext most positions of a sequence; the model's own limit if that is less
-     * @param check throws if it finds something
+     * @param check throws if it finds something; it gives the bytes that paged experts may take, or 0 to map them all
      */
     static LocalModel open(
             FoundModel model,
@@ -70,12 +74,13 @@ public final class LocalModel implements AutoCloseable {
             int deviceLayers,
             String cacheType,
             int maxContext,
-            BiConsumer<Gguf, Tokenizer> check)
+            ToLongBiFunction<Gguf, Tokenizer> check)
             throws IOException {
         CacheType cache = CacheType.of(cacheType);
         ModelArrival arrival = model.arrival();
         ModelFile file = arrival == null ? ModelFile.open(model.path()) : null;
         Kernels kernels = null;
+        ExpertCache experts = null;
         try {
             Gguf header = file != null
                     ? file.header()
@@ -83,23 +88,35 @@ public final class LocalModel implements AutoCloseable {
             Architectures.requireGenerator(header); // what is not supported at all says so first
             requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
-            check.accept(header, tokenizer);
+            long expertBytes = check.applyAsLong(header, tokenizer);
+            String fastest = expertBytes > 0 ? KernelSettings.CPU : null;
             var settings = new KernelSettings(
-                    kernelName == null || kernelName.equals("auto") ? null : kernelName,
+                    kernelName == null || kernelName.equals("auto") ? fastest : kernelName,
                     threads == 0 ? KernelSettings.defaults().threads() : threads,
                     deviceLayers);
             kernels = KernelChoice.open(settings).kernels();
             if (file == null) {
                 file = Objects.requireNonNull(arrival).begin();
             }
-            LocalGenerator generator = LocalGenerator.open(
-                    source(file, arrival, kernels), tokenizer, new StageSettings(kernels, maxContext, cache));
+            TensorSource source = source(file, arrival, kernels);
+            if (expertBytes > 0) {
+                experts = LocalExperts.open(file, arrival, expertBytes);
+                source = new PagedModel(source, experts);
+            }
+            LocalGenerator generator =
+                    LocalGenerator.open(source, tokenizer, new StageSettings(kernels, maxContext, cache));
+            if (experts != null) {
+                System.err.println(LocalExperts.plan(experts));
+            }
             if (!generator.placement().isEmpty()) {
                 System.err.println(generator.placement());
             }
             generator.passedOver().forEach(note -> System.err.println(ErrorLine.printable(note)));
-            return new LocalModel(file, kernels, generator);
+            return new LocalModel(file, kernels, experts, generator);
         } catch (IOException | RuntimeException failure) {
+            if (experts != null) {
+                experts.close();
+            }
             if (kernels != null) {
                 kernels.close();
             }
@@ -161,6 +178,12 @@ public final class LocalModel implements AutoCloseable {
     @Override
     public void close() {
         generator.close();
+        if (experts != null) {
+            if (experts.counts().uses() > 0) {
+                System.err.println(LocalExperts.summary(experts.counts()));
+            }
+            experts.close();
+        }
         kernels.close();
         file.close();
     }

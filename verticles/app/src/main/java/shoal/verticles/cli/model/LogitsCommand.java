@@ -73,7 +73,7 @@ public final class LogitsCommand implements Callable<Integer> {
                 layers,
                 cacheType,
                 ModelConfig.MAX_CONTEXT,
-                (_, _) -> {})) {
+                (_, _) -> 0)) {
             int size = local.generator().tokenizer().size();
             for (int token : tokens) {
                 if (token < 0 || token >= size) {

@@ -1,13 +1,18 @@
 package shoal.verticles.cli.model;
 
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
+import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.arch.Architectures;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.ProfileException;
@@ -28,6 +33,32 @@ public final class MemoryOptions {
             paramLabel = "BYTES",
             description = "Most that weights, KV cache and buffers may take, such as 6G; else what the machine has.")
     private @Nullable String maxMemory;
+
+    /** The model whose experts are paged, and how many bytes of them stay out of memory. */
+    private final Map<String, Long> pagedOut = new HashMap<>();
+
+    /**
+     * Decides what a model's experts may take. From then on they count with that.
+     *
+     * @param asked by the user; 0 to page them only if the model does not fit otherwise
+     * @return 0 if they are not paged
+     * @throws IllegalArgumentException if what was asked is less than a token needs
+     */
+    long limitExperts(Gguf header, long asked, long positions, String cacheType) {
+        ExpertRegistry experts = ExpertRegistry.of(header);
+        long limit = asked;
+        if (experts.isEmpty() || (asked == 0 && spareBytes(header, positions, cacheType) >= 0)) {
+            return 0;
+        } else if (asked == 0) {
+            // The system and other programs keep a quarter of a machine that was not told how much to give.
+            long spare = spareBytes(header, Math.max(positions, ContextMemory.LEAST_CONTEXT), cacheType)
+                    - (maxMemory == null ? limitBytes() / 4 : 0);
+            limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() + spare);
+        }
+        ExpertSlots.requireRoom(experts, limit);
+        pagedOut.put(identity(header), Math.max(0, experts.totalBytes() - limit));
+        return limit;
+    }
 
     /** In bytes. @throws ProfileException if it is no size */
     long limitBytes() {
@@ -52,14 +83,14 @@ public final class MemoryOptions {
 
     /** Of a whole model that is to hold so many positions, or as many as it can. @throws ProfileException if there is not enough */
     void requireWholeModel(Gguf header, long positions, String cacheType) {
-        require("the model needs", Need.of(header, positions, cacheType));
+        require("the model needs", need(header, positions, cacheType));
     }
 
     /** Of a draft model beside the model that it drafts for. @throws ProfileException if there is not enough */
     void requireDraftFor(Gguf model, Gguf draft, long positions, String cacheType) {
         require(
                 "the model and its draft need",
-                Need.of(model, positions, cacheType).and(Need.of(draft, positions, LocalModel.DEFAULT_CACHE)));
+                need(model, positions, cacheType).and(need(draft, positions, LocalModel.DEFAULT_CACHE)));
     }
 
     /** How many positions there is memory for, in a cache of that type beside the model and its snapshots. */
@@ -80,28 +111,34 @@ public final class MemoryOptions {
     }
 
     private long spareBytes(Gguf header, long positions, String cacheType) {
-        Need need = Need.of(header, positions, cacheType);
+        Need need = need(header, positions, cacheType);
         return limitBytes() - need.weights - need.cache - need.buffers - PROGRAM_BYTES;
     }
 
-    private static StageMemory memory(Gguf header, String cacheType) {
-        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheType.of(cacheType));
+    /** An arriving model's header is read twice, so the object does not tell it from its draft. */
+    private static String identity(Gguf header) {
+        return header.architecture() + " " + header.dataEnd();
+    }
+
+    private StageMemory memory(Gguf header, String cacheType) {
+        return Architectures.memory(header, Architectures.config(header).allLayers(), CacheType.of(cacheType))
+                .less(pagedOut.getOrDefault(identity(header), 0L));
+    }
+
+    private Need need(Gguf header, long most, String cacheType) {
+        var config = Architectures.config(header);
+        StageMemory memory = memory(header, cacheType);
+        long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();
+        long positions = Math.min(most, config.contextLength());
+        return new Need(
+                memory.weightsBytes(),
+                memory.cacheBytesPerToken() * positions + SnapshotPlan.LEAST_STATES * memory.snapshotBytes(),
+                positions,
+                Float.BYTES * (BATCH * rows + config.vocabulary()));
     }
 
     /** In bytes but for the positions. */
     private record Need(long weights, long cache, long positions, long buffers) {
-        static Need of(Gguf header, long most, String cacheType) {
-            var config = Architectures.config(header);
-            StageMemory memory = memory(header, cacheType);
-            long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();
-            long positions = Math.min(most, config.contextLength());
-            return new Need(
-                    memory.weightsBytes(),
-                    memory.cacheBytesPerToken() * positions + SnapshotPlan.LEAST_STATES * memory.snapshotBytes(),
-                    positions,
-                    Float.BYTES * (BATCH * rows + config.vocabulary()));
-        }
-
         Need and(Need other) {
             return new Need(weights + other.weights, cache + other.cache, positions, buffers + other.buffers);
         }

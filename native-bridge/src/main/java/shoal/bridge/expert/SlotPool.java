@@ -1,0 +1,39 @@
+package shoal.bridge.expert;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.library.UntouchedMemory;
+import shoal.codec.expert.ExpertLru;
+
+/** The slots for experts of one size, and which expert gives up its slot next. Used under the cache's lock. */
+final class SlotPool {
+    final long expertBytes;
+    final int slots;
+    final ExpertLru lru;
+    private final ArrayDeque<MemorySegment> free = new ArrayDeque<>();
+
+    SlotPool(long expertBytes, int slots, Arena arena) {
+        this.expertBytes = expertBytes;
+        this.slots = slots;
+        lru = new ExpertLru(slots);
+        long slotBytes = ExpertBuffer.slotBytes(expertBytes);
+        MemorySegment all = UntouchedMemory.allocate(slotBytes * slots, arena);
+        for (int i = 0; i < slots; i++) {
+            free.add(all.asSlice(i * slotBytes, slotBytes));
+        }
+    }
+
+    @Nullable MemorySegment take() {
+        return free.poll();
+    }
+
+    void giveBack(MemorySegment slot) {
+        free.addFirst(slot);
+    }
+
+    long usedBytes() {
+        return (slots - free.size()) * expertBytes;
+    }
+}

@@ -1,0 +1,53 @@
+package shoal.bridge.kernel.host;
+
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ExpertPaging;
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.PagedWeights;
+import shoal.bridge.kernel.ProductOp;
+
+/** The stacked experts of one layer. Gate and up are the same matrix where a file fuses them. */
+record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op.@Nullable Gating gating, float limit) {
+    /** Null for any other operation. */
+    static @Nullable ExpertLayer of(Op op) {
+        return switch (op) {
+            case Op.Experts each ->
+                new ExpertLayer(
+                        each.experts(), each.gate(), each.up(), each.down(), each.gating(), Float.POSITIVE_INFINITY);
+            case ProductOp.Mixture each ->
+                new ExpertLayer(
+                        each.experts(),
+                        new Op.Linear(Objects.requireNonNullElse(each.gate(), each.up()), null),
+                        new Op.Linear(each.up(), null),
+                        new Op.Linear(each.down(), null),
+                        each.gating(),
+                        each.limit());
+            default -> null;
+        };
+    }
+
+    /** Null if all experts are mapped. */
+    @Nullable PagedWeights paged() {
+        return down.weights() instanceof PagedWeights paged ? paged : null;
+    }
+
+    int hidden() {
+        return up.weights().columns();
+    }
+
+    /** A layer of this one paged expert. */
+    ExpertLayer only(ExpertPaging.Resident expert) {
+        return new ExpertLayer(1, only(gate, expert), only(up, expert), only(down, expert), gating, limit);
+    }
+
+    private Op.Linear only(Op.Linear stacked, ExpertPaging.Resident expert) {
+        var paged = (PagedWeights) stacked.weights();
+        int rows = paged.rows() / experts;
+        float[] bias = stacked.bias();
+        return new Op.Linear(
+                new HostWeights(paged.type(), rows, paged.columns(), expert.part(paged.part())),
+                bias == null ? null : Arrays.copyOfRange(bias, expert.expert() * rows, (expert.expert() + 1) * rows));
+    }
+}

@@ -1,0 +1,64 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.expert.DiskExperts;
+import shoal.bridge.expert.ExpertBuffer;
+import shoal.bridge.expert.ExpertCache;
+import shoal.bridge.expert.ExpertSource;
+import shoal.bridge.model.ArrivingBytes;
+import shoal.bridge.model.ModelFile;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.verticles.inferencestage.StageHost;
+
+/** Pages the experts of a model that runs in this process. */
+final class LocalExperts {
+    private LocalExperts() {}
+
+    /** @param arrival null if the file is whole */
+    static ExpertCache open(ModelFile file, @Nullable ArrivingBytes arrival, long limitBytes) throws IOException {
+        ExpertRegistry registry = ExpertRegistry.of(file.header());
+        var disk = new DiskExperts(
+                file, DiskExperts.outgrowsPageCache(file.sizeBytes(), limitBytes, StageHost.machineMemoryBytes()));
+        if (arrival == null) {
+            return new ExpertCache(registry, limitBytes, disk);
+        }
+        return new ExpertCache(registry, limitBytes, new ExpertSource() {
+            @Override
+            public void read(ExpertId id, ExpertBuffer into) throws IOException {
+                arrival.await(registry.ranges(id));
+                disk.read(id, into);
+            }
+
+            @Override
+            public void close() {
+                disk.close();
+            }
+        });
+    }
+
+    static String plan(ExpertCache cache) {
+        long all = cache.registry().totalBytes();
+        return String.format(
+                Locale.ROOT,
+                "experts: %,d of %,d MB stay in memory (%.0f %%); the others come from the disk when a token needs them",
+                cache.limitBytes() / 1_000_000,
+                all / 1_000_000,
+                100.0 * cache.limitBytes() / all);
+    }
+
+    static String summary(ExpertCounts counts) {
+        return String.format(
+                Locale.ROOT,
+                "experts: %,d uses, %.1f %% in memory, %.1f %% on their way, %.1f %% missed; %,d MB read, %,d MB of them in vain",
+                counts.uses(),
+                100.0 * counts.hits() / counts.uses(),
+                100.0 * counts.late() / counts.uses(),
+                100.0 * counts.misses() / counts.uses(),
+                counts.loadedBytes() / 1_000_000,
+                counts.wastedBytes() / 1_000_000);
+    }
+}
