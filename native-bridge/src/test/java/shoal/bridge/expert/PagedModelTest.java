@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import shoal.bridge.SharedData;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -39,7 +40,6 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
-import shoal.codec.gguf.Shared;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.wire.Sampling;
 
@@ -111,7 +111,7 @@ final class PagedModelTest {
 
     @Test
     void theGatesForeseeMostExpertsOfATrainedMixture() throws IOException {
-        try (ModelFile file = ModelFile.open(Shared.path("models/stories-moe-q8_0.gguf"))) {
+        try (ModelFile file = ModelFile.open(SharedData.file("models/stories-moe-q8_0.gguf"))) {
             ExpertRegistry registry = ExpertRegistry.of(file.header());
             try (var cache = new ExpertCache(registry, registry.totalBytes() / 4, new DiskExperts(file, false));
                     var generator = LocalGenerator.open(new PagedModel(file, cache), StageSettings.of(kernels))) {
