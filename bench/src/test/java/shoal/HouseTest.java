@@ -253,6 +253,9 @@ class HouseTest {
                 "bridge.model.arch",
                 "bridge.model.text",
                 "bridge.model.sampling");
+        may("verticles.inferencestage", "bridge.expert", "codec.expert", "verticles.experts");
+        may("verticles.experts", "bridge.expert", "bridge.model", "codec.base", "codec.expert", "verticles.bus");
+        may("verticles.coordinator", "codec.expert");
         may("verticles.command", "codec.command", "codec.metainfo");
         may("verticles.guard", "codec.command");
         may("verticles.link", "codec.metainfo");

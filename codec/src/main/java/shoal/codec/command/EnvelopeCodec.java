@@ -255,6 +255,11 @@ public final class EnvelopeCodec {
                 if (!has.architectures().isEmpty()) {
                     has.architectures().forEach(capabilities.putArray("architectures")::add);
                 }
+                if (has.paging() != null) {
+                    capabilities
+                            .putObject("paging")
+                            .put("limit_bytes", has.paging().limitBytes());
+                }
                 if (!has.name().isEmpty()) {
                     capabilities.put("name", has.name());
                 }
@@ -701,7 +706,8 @@ public final class EnvelopeCodec {
                         ? has.list(
                                 "links",
                                 link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
-                        : List.of());
+                        : List.of(),
+                has.has("paging") ? new Result.Paging(has.object("paging").longValue("limit_bytes")) : null);
     }
 
     /** Skips names that only a later version knows. */

@@ -52,6 +52,7 @@ public sealed interface Result {
      * @param activations the encodings that it can send and receive
      * @param embeds whether it computes embedding models and rerankers
      * @param architectures the model families that it runs; empty from an older node
+     * @param paging null if it cannot page experts
      */
     record Capabilities(
             @Nullable Integer shardId,
@@ -72,8 +73,53 @@ public sealed interface Result {
             boolean embeds,
             List<String> architectures,
             String name,
-            List<Link> links)
+            List<Link> links,
+            @Nullable Paging paging)
             implements Result {
+        /** Describes a node that cannot page experts. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds,
+                Set<ActivationType> activations,
+                boolean embeds,
+                List<String> architectures,
+                String name,
+                List<Link> links) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    activations,
+                    embeds,
+                    architectures,
+                    name,
+                    links,
+                    null);
+        }
+
         /** Describes a node that tells no name and no links. */
         public Capabilities(
                 @Nullable Integer shardId,
@@ -254,7 +300,15 @@ public sealed interface Result {
                     embeds,
                     architectures,
                     name,
-                    links);
+                    links,
+                    paging);
+        }
+    }
+
+    /** @param limitBytes as {@code compute.expertBytes}: 0 if the node pages experts only where they do not fit */
+    record Paging(long limitBytes) {
+        public Paging {
+            Bounds.requireRange("limit_bytes", limitBytes, 0, Long.MAX_VALUE);
         }
     }
 

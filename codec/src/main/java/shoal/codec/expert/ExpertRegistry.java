@@ -3,9 +3,11 @@ package shoal.codec.expert;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -24,12 +26,16 @@ public final class ExpertRegistry {
 
     private static final Pattern STACK = Pattern.compile("blk\\.[0-9]+\\.ffn_(gate|up|down|gate_up)_exps\\.weight");
 
-    private final Gguf header;
+    /** Of no file. */
+    public static final ExpertRegistry NONE = new ExpertRegistry(null, new TreeMap<>(), 0, 0);
+
+    private final @Nullable Gguf header;
     private final NavigableMap<Integer, List<TensorInfo>> stacks;
     private final int experts;
     private final int used;
 
-    private ExpertRegistry(Gguf header, NavigableMap<Integer, List<TensorInfo>> stacks, int experts, int used) {
+    private ExpertRegistry(
+            @Nullable Gguf header, NavigableMap<Integer, List<TensorInfo>> stacks, int experts, int used) {
         this.header = header;
         this.stacks = stacks;
         this.experts = experts;
@@ -121,7 +127,7 @@ public final class ExpertRegistry {
         return stacks(id.layer()).stream()
                 .map(stack -> {
                     long size = stack.sizeBytes() / experts;
-                    return new ByteRange(header.fileOffset(stack) + id.expert() * size, size);
+                    return new ByteRange(Objects.requireNonNull(header).fileOffset(stack) + id.expert() * size, size);
                 })
                 .toList();
     }

@@ -4,6 +4,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
@@ -50,6 +51,18 @@ public final class Moving {
         } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
             return null;
         }
+    }
+
+    /** Whether a node pages experts now for lack of memory, and the plan brings in another node that makes room for more of them. */
+    public static boolean endsPaging(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
+        return !computing(now).containsAll(computing(plan.placement()))
+                && question.candidates().stream()
+                        .anyMatch(node ->
+                                IntStream.range(0, question.partBytes().size())
+                                                .filter(part -> now.first(part).equals(node.id()))
+                                                .mapToLong(question.partBytes()::get)
+                                                .sum()
+                                        > node.memoryBytes());
     }
 
     /** @param now who computes; all of them candidates, or it is not worth asking */

@@ -45,7 +45,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
 
     private final ExpertRegistry registry;
     private final ExpertSource source;
-    private final long limitBytes;
+    private volatile long limitBytes;
     private final Arena arena = Arena.ofShared();
     private final Map<Long, SlotPool> pools = new HashMap<>();
     private final Map<Integer, CachedExpert[]> layers = new HashMap<>();
@@ -103,6 +103,28 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
 
     public long limitBytes() {
         return limitBytes;
+    }
+
+    /** Sets another limit, at most the first one, since a node's stages share one. Experts that are in use leave later. */
+    public void resize(long bytes) {
+        locked(() -> {
+            ExpertSlots.bySize(registry, bytes).forEach((size, slots) -> {
+                SlotPool pool = Objects.requireNonNull(pools.get(size));
+                pool.allow(slots);
+                trim(pool);
+            });
+            limitBytes = Math.min(bytes, registry.totalBytes());
+            work.signalAll();
+            return true;
+        });
+    }
+
+    private void trim(SlotPool pool) {
+        for (ExpertId victim;
+                pool.used() > pool.slots && (victim = pool.lru.victim(id -> isIdle(at(id)), true)) != null; ) {
+            pool.discard(vacate(at(victim)));
+            listener.on(ExpertEvent.EVICTED, victim);
+        }
     }
 
     public SequenceUsage usage() {
@@ -425,9 +447,13 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
 
     private boolean takeSlot(CachedExpert expert, boolean isNeeded) {
         SlotPool pool = expert.pool;
+        trim(pool);
         MemorySegment slot = pool.take();
         if (slot == null) {
             ExpertId victim = pool.lru.victim(id -> isIdle(at(id)) && !at(id).pinned, isNeeded || expert.pinned);
+            if (victim == null && isNeeded && pool.lru.victim(id -> !at(id).pinned, true) == null) {
+                victim = pool.lru.victim(id -> isIdle(at(id)), true); // The cache has shrunk to pinned experts alone.
+            }
 
             if (victim == null) {
                 return false;

@@ -14,6 +14,9 @@ public final class UntouchedMemory {
             function("malloc", FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
     private static final MethodHandle FREE = function("free", FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
 
+    /** MADV_DONTNEED of madvise(2). */
+    private static final int DONT_NEED = 4;
+
     private UntouchedMemory() {}
 
     /**
@@ -31,6 +34,11 @@ public final class UntouchedMemory {
                 .asSlice(Math.floorMod(-raw.address(), LargePages.BYTES), bytes);
         LargePages.ask(aligned);
         return aligned;
+    }
+
+    /** Returns whole pages to the system where it can; their contents are lost. */
+    public static void discard(MemorySegment pages) {
+        LargePages.advise(pages, DONT_NEED);
     }
 
     private static MemorySegment malloc(long bytes) {

@@ -150,14 +150,15 @@ record RoleVerticles(
         String name = book == null ? "" : book.name();
         return stages == null
                 ? new CommandVerticle.Machine(
-                        name, StageHost.machineMemoryBytes(), "none", List.of(), List::of, List.of())
+                        name, StageHost.machineMemoryBytes(), "none", List.of(), List::of, List.of(), () -> null)
                 : new CommandVerticle.Machine(
                         name,
                         stages.memoryBytes(),
                         stages.kernelsName(),
                         StageHost.devices(),
                         stages::speeds,
-                        StageHost.architectures());
+                        StageHost.architectures(),
+                        stages::paging);
     }
 
     private @Nullable String apiKey() {

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
@@ -53,7 +54,8 @@ public final class CommandVerticle extends VerticleBase {
             String kernels,
             List<Result.ComputeDevice> devices,
             Supplier<List<Result.Speed>> speeds,
-            List<String> architectures) {}
+            List<String> architectures,
+            Supplier<Result.@Nullable Paging> paging) {}
 
     public CommandVerticle(
             Peers endpoint,
@@ -201,6 +203,7 @@ public final class CommandVerticle extends VerticleBase {
                 true,
                 machine.architectures(),
                 machine.name(),
-                links);
+                links,
+                machine.paging().get());
     }
 }

@@ -183,15 +183,12 @@ final class Members {
     }
 
     private boolean isAble(Result.Capabilities node) {
-        return needs.lackedBy(node).isEmpty();
+        return unfit(node).isEmpty();
     }
 
-    /** Why a node is left out for its version; empty if it is not. */
+    /** Why a node is left out; empty if it is not. */
     String unfit(Result.Capabilities node) {
-        return isAble(node)
-                ? ""
-                : "Shoal on node " + node.node().toShortHex() + " is too old for " + needs.lackedBy(node)
-                        + ", update it there";
+        return needs.unfit(node);
     }
 
     /** Null for a null id, and for a node that is not known. */

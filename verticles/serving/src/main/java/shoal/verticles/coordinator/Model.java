@@ -25,6 +25,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
+import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.SplitPlan;
@@ -161,6 +162,15 @@ record Model(
     /** Of the file that has the shard, in bytes. */
     long fileSize(ModelManifest.Shard shard) {
         return whole == null ? shard.size() : whole.size();
+    }
+
+    /** Empty for a dense model, and for a split one, whose tensors a coordinator does not know. */
+    ExpertRegistry experts() {
+        return needs.experts();
+    }
+
+    long expertBytes(LayerRange layers) {
+        return experts().within(layers).totalBytes();
     }
 
     boolean isUnsplit() {

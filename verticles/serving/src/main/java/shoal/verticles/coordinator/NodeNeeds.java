@@ -4,6 +4,8 @@ import java.util.List;
 import java.util.stream.Stream;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 
@@ -12,7 +14,7 @@ import shoal.codec.gguf.LayerWeights;
  *
  * @param newerTypes whether it has tensor types that came with the list of families in a node's capabilities
  */
-record NodeNeeds(String architecture, boolean embeds, boolean newerTypes) {
+record NodeNeeds(String architecture, boolean embeds, boolean newerTypes, ExpertRegistry experts) {
     /** Every node meets these. */
     static final NodeNeeds NONE = new NodeNeeds("llama", false, false);
 
@@ -36,17 +38,39 @@ record NodeNeeds(String architecture, boolean embeds, boolean newerTypes) {
             "nomic-bert",
             "gemma-embedding");
 
+    NodeNeeds(String architecture, boolean embeds, boolean newerTypes) {
+        this(architecture, embeds, newerTypes, ExpertRegistry.NONE);
+    }
+
     /** A vocabulary file has no tensors, so the model's file type counts too. */
     static NodeNeeds of(Gguf header) {
         boolean newerTypes = Stream.concat(
                         Stream.of(LayerWeights.kind(header)),
                         header.tensors().stream().map(tensor -> tensor.type().name()))
                 .anyMatch(type -> type.matches("IQ[123]_.*"));
-        return new NodeNeeds(header.architecture(), Architectures.pooling(header) != null, newerTypes);
+        return new NodeNeeds(
+                header.architecture(), Architectures.pooling(header) != null, newerTypes, ExpertRegistry.of(header));
+    }
+
+    /** Why the node cannot compute the model, as a sentence without a full stop; empty if it can. */
+    String unfit(Result.Capabilities node) {
+        String lacked = lackedBy(node);
+        if (!lacked.isEmpty()) {
+            return "Shoal on node " + node.node().toShortHex() + " is too old for " + lacked + ", update it there";
+        }
+        try {
+            if (node.paging() != null && node.paging().limitBytes() > 0) {
+                ExpertSlots.requireRoom(experts, node.paging().limitBytes());
+            }
+            return "";
+        } catch (IllegalArgumentException tooLittle) {
+            return "on node " + node.node().toShortHex() + " "
+                    + String.valueOf(tooLittle.getMessage()).replaceFirst("\\.$", "");
+        }
     }
 
     /** What the node is too old for; empty if it will do. */
-    String lackedBy(Result.Capabilities node) {
+    private String lackedBy(Result.Capabilities node) {
         boolean lists = !node.architectures().isEmpty();
         if (embeds && !node.embeds()) {
             return "embedding models";

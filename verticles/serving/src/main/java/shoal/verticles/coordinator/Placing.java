@@ -27,6 +27,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CutCosts;
@@ -53,6 +54,7 @@ final class Placing {
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
     private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int MAX_PAIRWISE = 16;
+    private static final List<Double> RESIDENT_SHARES = List.of(0.75, 0.5, 0.25, 0.125, 0.0);
 
     /** Until then a node's own figures are of the time since. */
     private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
@@ -85,27 +87,35 @@ final class Placing {
      * @param model whose shards the plan's placement is about; of an unsplit model, cut as the plan says
      * @param placement for each of the model's shards its nodes
      * @param parts of the model as they were planned: its shards, or its layers
+     * @param residentShare of the experts, that the plan has memory for; below 1 the nodes page them
      */
     record Planned(
             Model model,
             Placement placement,
             List<LayerRange> parts,
             PlacementPlanner.Question question,
-            PlacementPlan plan) {
+            PlacementPlan plan,
+            double residentShare) {
         /** For each of the model's shards who computes it. */
         List<NodeId> computing() {
             return placement.nodesByShard().stream().map(List::getFirst).toList();
         }
 
         /** Returns a plan that is clearly better than the present pipeline, or null. */
-        private @Nullable PlacementPlan betterThan(Way now) {
+        private @Nullable PlacementPlan betterThan(Way now, boolean pagesExperts) {
             var byPart = new ArrayList<List<NodeId>>();
             for (LayerRange part : parts) {
                 IntStream.range(0, now.cut().size())
                         .filter(stage -> now.cut().get(stage).contains(part))
                         .forEach(stage -> byPart.add(List.of(now.nodes().get(stage))));
             }
-            return byPart.size() == parts.size() ? Moving.choose(question, plan, new Placement(byPart)) : null;
+            if (byPart.size() != parts.size()) {
+                return null;
+            }
+            var standing = new Placement(byPart);
+            return pagesExperts && Moving.endsPaging(question, plan, standing)
+                    ? plan
+                    : Moving.choose(question, plan, standing);
         }
     }
 
@@ -131,8 +141,11 @@ final class Placing {
                     () -> {
                         long began = System.nanoTime();
                         Planned best = compute(model, measured, links, sequences, false, false);
-                        PlacementPlan chosen = best.betterThan(now);
-                        Planned better = chosen == null ? null : cut(model, best.parts(), best.question(), chosen);
+                        PlacementPlan chosen =
+                                best.betterThan(now, !model.experts().isEmpty());
+                        Planned better = chosen == null
+                                ? null
+                                : cut(model, best.parts(), best.question(), chosen, best.residentShare());
                         return new Improvement(better, System.nanoTime() - began);
                     },
                     false);
@@ -158,7 +171,7 @@ final class Placing {
         });
     }
 
-    /** Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide. */
+    /** A mixture that does not fit is placed with as large a share of its experts in memory as does. */
     private Planned compute(
             Model model,
             List<Result.Capabilities> nodes,
@@ -166,18 +179,46 @@ final class Placing {
             int sequences,
             boolean keep,
             boolean explain) {
+        try {
+            return compute(model, nodes, links, sequences, keep, explain, 1);
+        } catch (PlacementPlanner.NoPlacementException refusal) {
+            List<Result.Capabilities> paging =
+                    nodes.stream().filter(node -> node.paging() != null).toList();
+            for (double share : model.experts().isEmpty() || paging.isEmpty() ? List.<Double>of() : RESIDENT_SHARES) {
+                try {
+                    return compute(model, paging, links, sequences, keep, explain, share);
+                } catch (PlacementPlanner.NoPlacementException stillTooLittle) {
+                    refusal.addSuppressed(stillTooLittle);
+                }
+            }
+            throw explained(model, nodes, refusal);
+        }
+    }
+
+    /** Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide. */
+    private Planned compute(
+            Model model,
+            List<Result.Capabilities> nodes,
+            LinkTimes links,
+            int sequences,
+            boolean keep,
+            boolean explain,
+            double residentShare) {
         // After a loss the same cut comes first: nobody opens layers anew for it.
         List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
                 ? List.of(model.shardParts(), model.finestParts())
                 : List.of(model.finestParts());
         PlacementPlanner.NoPlacementException refusal = null;
-        for (boolean withContext : new boolean[] {true, false}) {
+        for (boolean withContext : residentShare % 1 == 0 ? new boolean[] {true, false} : new boolean[] {true}) {
             for (List<LayerWeights.Part> parts : choices) {
                 List<LayerRange> ranges =
                         parts.stream().map(LayerWeights.Part::layers).toList();
                 var question = new PlacementPlanner.Question(
-                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                        candidates(model, parts, nodes),
+                        parts.stream()
+                                .map(part -> part.memoryBytes()
+                                        - Math.round((1 - residentShare) * model.expertBytes(part.layers())))
+                                .toList(),
+                        candidates(model, parts, nodes, residentShare < 1),
                         endpoint.nodeId(),
                         links,
                         sequences,
@@ -191,13 +232,14 @@ final class Placing {
                             model,
                             ranges,
                             question,
-                            explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question));
+                            explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question),
+                            residentShare);
                 } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
                     refusal = tooLittleMemory;
                 }
             }
         }
-        throw explained(model, nodes, Objects.requireNonNull(refusal));
+        throw Objects.requireNonNull(refusal);
     }
 
     /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
@@ -281,9 +323,13 @@ final class Placing {
     }
 
     private static Planned cut(
-            Model model, List<LayerRange> ranges, PlacementPlanner.Question question, PlacementPlan plan) {
+            Model model,
+            List<LayerRange> ranges,
+            PlacementPlanner.Question question,
+            PlacementPlan plan,
+            double residentShare) {
         if (ranges.equals(model.shardRanges())) {
-            return new Planned(model, plan.placement(), ranges, question, plan);
+            return new Planned(model, plan.placement(), ranges, question, plan, residentShare);
         }
         var cuts = new ArrayList<LayerRange>();
         var placed = new ArrayList<List<NodeId>>();
@@ -293,7 +339,7 @@ final class Placing {
                     ranges.get(run.lastPart()).last()));
             placed.add(plan.placement().nodesByShard().get(run.firstPart()));
         }
-        return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan);
+        return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan, residentShare);
     }
 
     /** A node computes much slower than it did; its own figures will tell only later. */
@@ -335,14 +381,14 @@ final class Placing {
     }
 
     private static List<PlacementPlanner.Candidate> candidates(
-            Model model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes) {
+            Model model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes, boolean paged) {
         Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, nodes);
         return nodes.stream()
                 .map(node -> {
                     LikeSpeeds.Settled speed = speeds.get(node.node());
                     return new PlacementPlanner.Candidate(
                             node.node(),
-                            memoryFor(model, node),
+                            Math.max(0, memoryFor(model, node) - (paged ? cacheBytes(model, node) : 0)),
                             held(model, parts, node),
                             node.pinnedShard(),
                             speed == null
@@ -351,6 +397,13 @@ final class Placing {
                             speed == null ? PlacementPlanner.Doubt.NONE : speed.doubt());
                 })
                 .toList();
+    }
+
+    /** What a node's cache of experts takes at least. */
+    private static long cacheBytes(Model model, Result.Capabilities node) {
+        long limit = node.paging() == null ? 0 : node.paging().limitBytes();
+        return Math.clamp(
+                limit, ExpertSlots.leastBytes(model.experts()), model.experts().totalBytes());
     }
 
     /** What a node has beside what it has loaded of other models, whose coordinators placed it there. */

@@ -7,10 +7,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.expert.ExpertCache;
+import shoal.bridge.expert.PagedModel;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -20,6 +23,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
@@ -27,9 +31,13 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.experts.NodeExperts;
+import shoal.verticles.experts.PagedStage;
 
 /** The stages that are open in this process, and the kernels they run on. Blocking; safe for several threads. */
 public final class StageHost implements AutoCloseable {
@@ -52,6 +60,7 @@ public final class StageHost implements AutoCloseable {
     private final CacheType cacheType;
     private final long memoryBytes;
     private final @Nullable SpeedBook speeds;
+    private final NodeExperts experts;
 
     /** Which of the stages is measured next; of the computing thread. */
     private int measuredNext;
@@ -76,8 +85,15 @@ public final class StageHost implements AutoCloseable {
      *
      * @param kind of its weights
      * @param tokenBytes that a token passes
+     * @param paged null if its experts are mapped
      */
-    record Open(Local.LoadedShard shard, ModelFile file, Stage stage, String kind, long tokenBytes) {
+    record Open(
+            Local.LoadedShard shard,
+            ModelFile file,
+            Stage stage,
+            String kind,
+            long tokenBytes,
+            @Nullable PagedStage paged) {
         /** Whether the other is another cut of the same layers, which is dropped once this one computes. */
         boolean replaces(Open other) {
             return other != this && overlaps(other.shard.piecesRoot(), other.stage.range());
@@ -89,9 +105,13 @@ public final class StageHost implements AutoCloseable {
                     && layers.first() <= stage.range().last();
         }
 
-        void close() {
-            stage.close();
-            file.close();
+        /** With the share of the node's limit for experts that it has now. */
+        StageMemory memory() {
+            return stage.memory().less(paged == null ? 0 : paged.yieldedBytes());
+        }
+
+        long takenBytes() {
+            return shard.memoryBytes() - (paged == null ? 0 : paged.yieldedBytes());
         }
     }
 
@@ -112,9 +132,7 @@ public final class StageHost implements AutoCloseable {
     /** @param notes directory in which it keeps how fast it was measured to be, null not to measure */
     public StageHost(Profile.Compute compute, @Nullable Path notes) {
         var settings = new KernelSettings(
-                KernelSettings.providerFor(compute.kernels(), compute.device()),
-                compute.threadCount(),
-                KernelSettings.deviceLayers(compute.deviceLayers()));
+                provider(compute), compute.threadCount(), KernelSettings.deviceLayers(compute.deviceLayers()));
         KernelChoice.Opened opened = KernelChoice.open(settings);
         kernels = opened.kernels();
         kernelsName = opened.provider();
@@ -126,6 +144,45 @@ public final class StageHost implements AutoCloseable {
         cacheType = CacheType.of(compute.cache());
         memoryBytes = compute.memoryBytes() == 0 ? machineMemoryBytes() : compute.memoryBytes();
         fillBytes = compute.memoryBytes() == 0 ? memoryBytes / 2 : memoryBytes;
+        experts = new NodeExperts(compute.expertBytes(), machineMemoryBytes());
+        if (compute.expertBytes() > 0 && !pagesExperts()) {
+            kernels.close();
+            throw new ProfileException("compute.expertBytes (--expert-bytes) pages experts on the CPU, and "
+                    + kernelsName + " is a device. Leave one of the two out.");
+        }
+    }
+
+    private static @Nullable String provider(Profile.Compute compute) {
+        String named = KernelSettings.providerFor(compute.kernels(), compute.device());
+        return named == null && compute.expertBytes() > 0 ? KernelSettings.CPU : named;
+    }
+
+    private boolean pagesExperts() {
+        return kernels.readsWeightsInPlace();
+    }
+
+    /** What a coordinator must know to place a mixture here; null if this node cannot page experts. */
+    public Result.@Nullable Paging paging() {
+        return pagesExperts() ? new Result.Paging(experts.limitBytes()) : null;
+    }
+
+    /** The caches of the stages whose experts are paged. It does not block. */
+    public List<ExpertCache> expertCaches() {
+        return usable().stream()
+                .map(Open::paged)
+                .filter(Objects::nonNull)
+                .map(PagedStage::cache)
+                .toList();
+    }
+
+    /** Null if the stage's experts are not paged. It does not block. */
+    public @Nullable ExpertCache expertCache(Stage stage) {
+        for (Open known : usable()) {
+            if (known.stage() == stage && known.paged() != null) {
+                return known.paged().cache();
+            }
+        }
+        return null;
     }
 
     /** What the machine has; layers are mapped, so the heap's bound is not theirs. */
@@ -160,13 +217,12 @@ public final class StageHost implements AutoCloseable {
     /** Stages get equal shares of what the weights leave, and one whole context at least. */
     StageRoom room(Stage stage) {
         List<Open> all = usable();
-        long weights = all.stream()
-                .mapToLong(known -> known.stage().memory().weightsBytes())
-                .sum();
+        long weights =
+                all.stream().mapToLong(known -> known.memory().weightsBytes()).sum();
         long share = (fillBytes - weights) / Math.max(1, all.size());
         List<StageMemory> together = all.stream()
                 .filter(other -> all.stream().noneMatch(own -> own.stage() == stage && own.replaces(other)))
-                .map(known -> known.stage().memory())
+                .map(Open::memory)
                 .toList();
         int context = Math.clamp(
                 StageRoom.longestContext(together, memoryBytes),
@@ -205,28 +261,39 @@ public final class StageHost implements AutoCloseable {
         }
         ModelFile file = openFile(wish);
         long needed = 0;
+        PagedStage paged = null;
         try {
-            file.willSettle(wish.file(), LayerWeights.passed(file.header(), wish.layers()));
-            needed = reserve(file, wish.piecesRoot(), wish.layers());
+            ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
+            Reserved reserved = reserve(file, wish, mixture);
+            needed = reserved.bytes();
+            paged = reserved.expertBytes() == 0 ? null : experts.open(wish, file, reserved.expertBytes());
+            file.willSettle(
+                    wish.file(),
+                    LayerWeights.passed(file.header(), wish.layers()).stream()
+                            .filter(tensor -> reserved.expertBytes() == 0 || !mixture.holds(tensor))
+                            .toList());
             Local.Coming coming = wish.coming();
             ComingTensors tensors = coming == null
                     ? null
                     : new ComingTensors(file, wish.layers(), coming, early != null && kernels.readsWeightsInPlace());
+            TensorSource source = tensors == null ? file : tensors;
             Stage stage = Architectures.open(
-                    tensors == null ? file : tensors, wish.layers(), new StageSettings(kernels, maxContext, cacheType));
+                    paged == null ? source : new PagedModel(source, paged.cache()),
+                    wish.layers(),
+                    new StageSettings(kernels, maxContext, cacheType));
             stage.passedOver().forEach(note -> LOG.info("{}", note));
             if (tensors != null && early != null && !tensors.isWhole()) {
-                return arrive(wish, file, stage, tensors, needed, early);
+                return arrive(opened(wish, file, stage, needed, paged), tensors, early);
             }
             if (!stage.placement().isEmpty()) {
                 LOG.info("layers {}, counted from 0: {}", wish.layers(), stage.placement());
             }
-            return addNow(opened(wish, file, stage, needed));
+            return addNow(opened(wish, file, stage, needed, paged));
         } catch (UncheckedIOException notComing) {
-            file.close();
+            close(paged, file);
             throw notComing.getCause();
-        } catch (RuntimeException failure) {
-            file.close();
+        } catch (IOException | RuntimeException failure) {
+            close(paged, file);
             throw failure;
         } finally {
             release(needed);
@@ -234,9 +301,8 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** The stage can be found once its first layer is here, and is open with its last. */
-    private Local.LoadedShard arrive(
-            Local.OpenStage wish, ModelFile file, Stage stage, ComingTensors tensors, long needed, Arriving early) {
-        Open coming = opened(wish, file, stage, needed);
+    private Local.LoadedShard arrive(Open coming, ComingTensors tensors, Arriving early) {
+        Stage stage = coming.stage();
         try {
             tensors.await(layers -> {
                 stage.arrived(layers);
@@ -246,7 +312,7 @@ public final class StageHost implements AutoCloseable {
             Local.LoadedShard known = add(coming);
             if (known != coming.shard()) {
                 dismiss(coming, early, "somebody else has opened them");
-                file.close();
+                close(coming.paged(), coming.file());
             }
             return known;
         } catch (RuntimeException failure) {
@@ -264,9 +330,21 @@ public final class StageHost implements AutoCloseable {
             throw stops;
         }
         if (known != whole.shard()) {
-            whole.close();
+            close(whole);
         }
         return known;
+    }
+
+    private void close(Open known) {
+        known.stage().close();
+        close(known.paged(), known.file());
+    }
+
+    private void close(@Nullable PagedStage paged, ModelFile file) {
+        if (paged != null) {
+            experts.close(paged);
+        }
+        file.close();
     }
 
     private synchronized void find(Open coming) {
@@ -301,17 +379,29 @@ public final class StageHost implements AutoCloseable {
         return null;
     }
 
-    /** Keeps what the layers need for them while they are opened; says how many bytes. */
-    private synchronized long reserve(ModelFile file, Hash256 piecesRoot, LayerRange layers) {
+    /** @param expertBytes how many of the bytes are for paged experts; 0 if they are mapped */
+    private record Reserved(long bytes, long expertBytes) {}
+
+    /** Keeps what the layers need for them while they are opened. */
+    private synchronized Reserved reserve(ModelFile file, Local.OpenStage wish, ExpertRegistry mixture) {
+        LayerRange layers = wish.layers();
         StageMemory needs = Architectures.memory(file.header(), layers, cacheType);
         int context = Math.min(leastContext, Architectures.config(file.header()).contextLength());
         long needed = StageRoom.neededBytes(needs, context);
         // Another cut of the same layers maps the same bytes, and is dropped once this one computes.
         long taken = reservedBytes
                 + open.stream()
-                        .filter(stage -> !stage.overlaps(piecesRoot, layers))
-                        .mapToLong(stage -> stage.shard().memoryBytes())
+                        .filter(stage -> !stage.overlaps(wish.piecesRoot(), layers))
+                        .mapToLong(Open::takenBytes)
                         .sum();
+        long trunk = needed - mixture.totalBytes();
+        // The system and other programs keep a quarter of a machine that was not told how much to give.
+        long fill = (fillBytes == memoryBytes ? memoryBytes : memoryBytes / 4 * 3) - taken - trunk;
+        long expertBytes = pagesExperts() ? experts.limitFor(wish, mixture, memoryBytes - taken - trunk, fill) : 0;
+        if (expertBytes > 0) {
+            needed = trunk + expertBytes;
+            taken -= experts.yieldedBytes(wish, expertBytes);
+        }
         if (needed > memoryBytes - taken) {
             throw new IllegalStateException(String.format(
                     java.util.Locale.ROOT,
@@ -324,7 +414,7 @@ public final class StageHost implements AutoCloseable {
                     memoryBytes));
         }
         reservedBytes += needed;
-        return needed;
+        return new Reserved(needed, expertBytes);
     }
 
     private synchronized void release(long bytes) {
@@ -347,7 +437,7 @@ public final class StageHost implements AutoCloseable {
         return whole.shard();
     }
 
-    private Open opened(Local.OpenStage wish, ModelFile file, Stage stage, long needed) {
+    private Open opened(Local.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable PagedStage paged) {
         return new Open(
                 new Local.LoadedShard(
                         wish.shardId(),
@@ -360,7 +450,8 @@ public final class StageHost implements AutoCloseable {
                 file,
                 stage,
                 LayerWeights.kind(file.header()),
-                LayerWeights.tokenBytes(file.header(), wish.layers()));
+                LayerWeights.tokenBytes(file.header(), wish.layers()),
+                paged);
     }
 
     boolean hasStages() {
@@ -484,7 +575,7 @@ public final class StageHost implements AutoCloseable {
                     && known.shard().layers().equals(layers)) {
                 open = open.stream().filter(other -> other != known).toList();
                 tokenizers.remove(piecesRoot);
-                known.close();
+                close(known);
                 return true;
             }
         }
@@ -507,7 +598,7 @@ public final class StageHost implements AutoCloseable {
         closed = true;
         List<Open> closing = open;
         open = List.of();
-        closing.forEach(Open::close);
+        closing.forEach(this::close);
         kernels.close();
     }
 }

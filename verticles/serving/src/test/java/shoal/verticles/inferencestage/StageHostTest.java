@@ -2,6 +2,7 @@ package shoal.verticles.inferencestage;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,13 +12,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
+import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
 
@@ -65,6 +70,60 @@ class StageHostTest {
         try (var host =
                 new StageHost(profile.set("compute.contextLength=20000").read().compute())) {
             assertThrows(IllegalStateException.class, () -> host.open(wish));
+        }
+    }
+
+    @Test
+    void stagesShareTheNodesLimitForExperts(@TempDir Path folder) throws IOException {
+        Path file = folder.resolve("mixture.gguf");
+        RandomModel.write(Recipe.of("mixtral-tiny"), FileType.Q8_0, false, 1, file, _ -> {});
+        ExpertRegistry experts;
+        long size;
+        try (ModelFile model = ModelFile.open(file)) {
+            experts = ExpertRegistry.of(model.header());
+            size = model.sizeBytes();
+        }
+        var first = new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
+        var second = new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
+        long limit = 2 * ExpertSlots.leastBytes(experts);
+        try (var host = new StageHost(
+                new ProfileReader().set("compute.expertBytes=" + limit).read().compute())) {
+            host.open(first);
+            ExpertCache cache = host.expertCache(host.find(Hash256.ZERO, first.layers()));
+            cache.pin(cache.registry().all());
+            cache.awaitIdle();
+            assertEquals(limit, cache.counts().residentBytes());
+            host.open(second);
+            assertEquals(limit / 2, cache.counts().residentBytes());
+            assertEquals(
+                    limit,
+                    host.expertCaches().stream()
+                            .mapToLong(ExpertCache::limitBytes)
+                            .sum());
+            StageSpeed.tokenNanos(host.find(Hash256.ZERO, first.layers()));
+            host.close(Hash256.ZERO, second.layers());
+            assertEquals(limit, cache.limitBytes());
+        }
+        try (var host = new StageHost(
+                new ProfileReader().set("compute.expertBytes=1000").read().compute())) {
+            String why = assertThrows(IllegalArgumentException.class, () -> host.open(first))
+                    .getMessage();
+            assertTrue(why.startsWith("the limit for experts is 1,000 bytes, but every token needs 2 experts"), why);
+        }
+        var small = new ProfileReader()
+                .set("compute.device=cpu")
+                .set("compute.contextLength=16")
+                .set("compute.memoryBytes=" + (size - experts.totalBytes() / 4));
+        try (var host = new StageHost(small.read().compute())) {
+            host.open(new Local.OpenStage(
+                    file,
+                    Hash256.ZERO,
+                    Hash256.ZERO,
+                    new LayerRange(0, experts.layers().getLast()),
+                    null,
+                    null,
+                    null));
+            assertTrue(host.expertCaches().getFirst().limitBytes() < experts.totalBytes());
         }
     }
 

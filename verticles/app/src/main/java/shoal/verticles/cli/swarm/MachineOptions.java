@@ -15,6 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.model.MemoryOptions;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -26,6 +27,9 @@ import shoal.verticles.swarm.MachineSettings;
 final class MachineOptions {
     static final Path OWNER_STORE = Path.of("models_cache", "up");
     static final Path MEMBER_STORE = Path.of("models_cache", "join");
+
+    static final String EXPERT_BYTES_HELP =
+            "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
 
     private static final int API_PORTS_TRIED = 20;
 
@@ -61,6 +65,9 @@ final class MachineOptions {
             description =
                     "quic.advertise: a further address to tell others, such as that of a router that forwards the UDP port.")
     private @Nullable String advertisedAddress;
+
+    @Option(names = "--expert-bytes", paramLabel = "BYTES", description = EXPERT_BYTES_HELP)
+    private @Nullable String expertBytes;
 
     @Option(names = "--public", description = Links.PUBLIC_HELP)
     private boolean isPublic;
@@ -117,7 +124,14 @@ final class MachineOptions {
                 "quic.advertise",
                 advertisedAddress == null ? null : List.of(advertisedAddress));
         RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
+        expertBytes(reader, expertBytes);
         assignments.forEach(reader::set);
+    }
+
+    static void expertBytes(ProfileReader reader, @Nullable String given) {
+        if (given != null) {
+            reader.option("--expert-bytes", "compute.expertBytes", MemoryOptions.bytes("--expert-bytes", given));
+        }
     }
 
     /** Java's own way to the name asks DNS, which may take seconds or fail. */

@@ -205,6 +205,9 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "compute.memoryBytes: most that layers and KV cache may take, such as 6G.")
         private @Nullable String maxMemory;
 
+        @Option(names = "--expert-bytes", paramLabel = "BYTES", description = MachineOptions.EXPERT_BYTES_HELP)
+        private @Nullable String expertBytes;
+
         @Option(names = "--enable-torrent", description = "torrent.enabled: fetch missing shards from peers.")
         private boolean enableTorrent;
 
@@ -243,6 +246,7 @@ public abstract class RoleCommand implements Callable<Integer> {
             if (maxMemory != null) {
                 reader.option("--max-memory", "compute.memoryBytes", MemoryOptions.bytes("--max-memory", maxMemory));
             }
+            MachineOptions.expertBytes(reader, expertBytes);
             if (enableTorrent) {
                 reader.option("--enable-torrent", "torrent.enabled", true);
             }
