@@ -73,6 +73,10 @@ class HouseTest {
         may("codec.gguf", "codec.base", "codec.metainfo");
         may("codec.wire", "codec.base", "codec.metainfo");
         may("codec.expert", "codec.base", "codec.gguf");
+        for (String user :
+                List.of("codec.wire", "verticles.bus", "verticles.api", "verticles.api.page", "verticles.cli.swarm")) {
+            may(user, "codec.expert");
+        }
         may("verticles.cli.model", "bridge.expert", "codec.expert");
         may("codec.wake", "codec.base");
         may("codec.dht", "codec.base", "codec.wire");

@@ -8,7 +8,8 @@ import { events } from "./api.js";
  * @typedef {{id: string, ready: boolean, capabilities: string[], context_length?: number, meta?: Meta}} Model
  * @typedef {{id: string, name: string, role: string, state: string, layers: Layers[], kernels: string, host: string, cores: number}} Machine
  * @typedef {{from: string, to: string, way?: string, why?: string}} Link
- * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number}} Stage
+ * @typedef {{resident_bytes: number, hits: number, late: number, misses: number}} Experts
+ * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number, experts?: Experts}} Stage
  * @typedef {{node: string, verified_bytes: number, size: number, seconds_left: ?number, sources: Record<string, number>}} Transfer
  * @typedef {{message: string, remedy: string}} Problem
  *

@@ -1,5 +1,6 @@
 // Connects the page's parts.
 
+import { announceTo } from "./announce.js";
 import { Chat } from "./chat.js";
 import * as conversations from "./conversations.js";
 import { button, byId, element, update } from "./dom.js";
@@ -62,6 +63,7 @@ const reconnect = follow(
     showSwarm(swarm);
     if (swarm) showModels(swarm.models);
     followChosenModel();
+    announceTo(swarm?.stages.some(({ experts }) => experts) ? followed : "");
   },
 );
 

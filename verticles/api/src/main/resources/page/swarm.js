@@ -4,7 +4,7 @@ import { byId, element, update } from "./dom.js";
 import { bytes, counted, dotted, rounded } from "./format.js";
 import { ring } from "./ring.js";
 
-/** @import { Machine, Swarm, Transfer } from "./feed.js" */
+/** @import { Experts, Machine, Swarm, Transfer } from "./feed.js" */
 
 const HUES = 6;
 /** @type {Record<string, string>} */
@@ -84,10 +84,21 @@ function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
       ),
     ),
   );
+  for (const { experts } of stages) if (experts) made.append(paging(experts));
   made.append(...ways(id, swarm));
   const transfers = swarm.transfers.filter(({ node }) => node === id);
   if (transfers.length) made.append(progress(transfers));
   return made;
+}
+
+/** @param {Experts} experts */
+function paging({ resident_bytes, hits, late, misses }) {
+  const uses = hits + late + misses;
+  return element(
+    "small",
+    { class: "experts" },
+    dotted(`${bytes(resident_bytes)} of experts in memory`, uses && `${Math.round((100 * misses) / uses)} % missed`),
+  );
 }
 
 /**

@@ -1,5 +1,11 @@
 package shoal.codec.expert;
 
+import java.util.Arrays;
+import java.util.stream.LongStream;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Varint;
+
 /**
  * What paging has done since a stage opened. A use is one expert that one layer of one batch needed; it is a hit, late, or a miss.
  *
@@ -23,6 +29,29 @@ public record ExpertCounts(
         long residentBytes,
         long limitBytes) {
     public static final ExpertCounts NONE = new ExpertCounts(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+
+    /** Ten varints, in the order of the components. */
+    public static ExpertCounts read(ByteCursor c) {
+        long[] n = new long[10];
+        Arrays.setAll(n, _ -> c.readVarint("count", 0, Varint.MAX));
+        return new ExpertCounts(n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7], n[8], n[9]);
+    }
+
+    public ByteWriter writeTo(ByteWriter w) {
+        LongStream.of(
+                        hits,
+                        late,
+                        misses,
+                        prefetchHits,
+                        computedElsewhere,
+                        loadedBytes,
+                        wastedBytes,
+                        waitNanos,
+                        residentBytes,
+                        limitBytes)
+                .forEach(w::putVarint);
+        return w;
+    }
 
     public long uses() {
         return hits + late + misses;

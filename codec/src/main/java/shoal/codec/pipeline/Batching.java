@@ -140,7 +140,7 @@ final class Batching {
     private int decoding() {
         int count = 0;
         for (Sequence sequence : residents.active()) {
-            if (sequence.isRefilled() && sequence.decodes()) {
+            if (sequence.isRefilled() && sequence.decodes() && sequence.asideUntilNanos == 0) {
                 count++;
             }
         }
@@ -211,7 +211,7 @@ final class Batching {
     private List<Sequence> inTurn() {
         var ready = new ArrayList<Sequence>();
         for (Sequence sequence : residents.active()) {
-            if (!sequence.putBack && sequence.isRefilled()) {
+            if (!sequence.putBack && sequence.isRefilled() && sequence.mayGoOut()) {
                 ready.add(sequence);
             }
         }
@@ -353,7 +353,10 @@ final class Batching {
     private boolean fillUp() {
         var lacking = new ArrayList<Sequence>();
         for (Sequence sequence : residents.active()) {
-            if (!sequence.putBack && !sequence.isRefilled() && sequence.refillDispatched != sequence.refillEnd()) {
+            if (!sequence.putBack
+                    && sequence.mayGoOut()
+                    && !sequence.isRefilled()
+                    && sequence.refillDispatched != sequence.refillEnd()) {
                 lacking.add(sequence);
             }
         }

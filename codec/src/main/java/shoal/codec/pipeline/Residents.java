@@ -317,6 +317,8 @@ final class Residents {
     void interrupt() {
         for (Sequence sequence : List.copyOf(active)) {
             sequence.inFlight = 0;
+            sequence.asideUntilNanos = 0;
+            sequence.setBack = false;
             sequence.ahead.interrupt();
             if (sequence.parent != null) {
                 recompute(sequence);

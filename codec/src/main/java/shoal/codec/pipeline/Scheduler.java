@@ -208,6 +208,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
         record Failed(Frame.StageFailed failure) implements Input {}
 
+        /** The experts of a sequence that a stage has set aside have come. */
+        record Resume(long session) implements Input {}
+
         /** Whoever asked has what they want: a stop text came. */
         record Enough(long session) implements Input {}
 
@@ -388,7 +391,13 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
             case Input.Done(Frame.TokensSampled result) -> done(result, nowNanos);
-            case Input.Failed(Frame.StageFailed failure) -> failed(failure);
+            case Input.Failed(Frame.StageFailed failure) -> failed(failure, nowNanos);
+            case Input.Resume(long session) -> {
+                Sequence sequence = sequences.get(session);
+                if (sequence != null) {
+                    sequence.asideUntilNanos = 0;
+                }
+            }
             case Input.Enough(long session) -> {
                 Sequence sequence = sequences.get(session);
                 if (sequence != null) {
@@ -424,6 +433,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         long deadline = state == State.RUNNING || sequences.isEmpty() ? Long.MAX_VALUE : waitUntilNanos();
         for (MicroBatch batch : underWay.values()) {
             deadline = Math.min(deadline, batch.deadlineNanos);
+        }
+        for (Sequence sequence : residents.active()) {
+            deadline = sequence.asideUntilNanos == 0 ? deadline : Math.min(deadline, sequence.asideUntilNanos);
         }
         return Math.min(deadline, runAhead.wakeNanos());
     }
@@ -567,6 +579,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void tick(long nowNanos) {
+        for (Sequence sequence : residents.active()) {
+            sequence.asideUntilNanos = nowNanos >= sequence.asideUntilNanos ? 0 : sequence.asideUntilNanos;
+        }
         Epoch now = epoch;
         if (state != State.RUNNING && nowNanos >= waitUntilNanos()) {
             String message = lost
@@ -651,6 +666,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             }
             sequence.dispatched = sequence.computed;
             sequence.refillDispatched = sequence.refilled;
+            sequence.setBack = false;
         }
         residents.settle(sequence);
     }
@@ -763,7 +779,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private void failed(Frame.StageFailed failure) {
+    private void failed(Frame.StageFailed failure, long nowNanos) {
         Epoch now = epoch;
         if (now == null || !failure.epoch().equals(now) || state == State.DOWN) {
             return;
@@ -781,6 +797,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return;
         }
         Set<Long> named = Set.copyOf(failure.sessions());
+        boolean setsBack =
+                failure.code() == ErrorCode.WAITING || batch.sequences.stream().anyMatch(sequence -> sequence.setBack);
         for (int i = 0; i < batch.slices.size(); i++) {
             Sequence sequence = batch.sequences.get(i);
             Slice slice = batch.slices.get(i);
@@ -789,8 +807,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.ahead.drop();
             }
             // A guess may fail for a reason that the real token will not have.
-            if (!sequence.over && !batch.runsAhead() && named.contains(slice.session())) {
+            boolean followsSetback = sequence.setBack && failure.code() == ErrorCode.NOT_FOUND;
+            sequence.setBack = setsBack;
+            if (!sequence.over && !batch.runsAhead() && named.contains(slice.session()) && !followsSetback) {
                 switch (failure.code()) {
+                    case WAITING ->
+                        sequence.asideUntilNanos = nowNanos + settings.stall().toNanos();
                     case NOT_FOUND, BUSY -> {
                         if (slice.copied()) {
                             sequence.withoutCopies(); // then all of what was logged

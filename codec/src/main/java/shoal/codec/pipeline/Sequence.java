@@ -99,6 +99,12 @@ final class Sequence {
     private int undrafted;
     int recoveries;
 
+    /** A stage has set it aside until its experts have come. It goes on at this time at the latest; 0 while it is not set aside. */
+    long asideUntilNanos;
+
+    /** A micro-batch with it was given up for a slow expert, so those that are under way behind it will lack positions. */
+    boolean setBack;
+
     Sequence(Scheduler.Request request) {
         this.request = request;
         this.tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();
@@ -226,6 +232,10 @@ final class Sequence {
     /** Its last part is under way, and decode steps will follow. */
     boolean decodesSoon() {
         return unsent() == 0 && request.maxTokens() - generated() > 1;
+    }
+
+    boolean mayGoOut() {
+        return asideUntilNanos == 0 && !setBack;
     }
 
     boolean isRefilled() {

@@ -16,7 +16,8 @@ public enum ErrorCode {
     CANCELLED(11, "The request was withdrawn."),
     LOST(12, "A machine that the request needed is gone."),
     NOT_ALLOWED(13, "The peer does not take this from the one who asks."),
-    ELSEWHERE(14, "Another peer was given this piece; ask there first.");
+    ELSEWHERE(14, "Another peer was given this piece; ask there first."),
+    WAITING(15, "The sequence waits for experts that are on their way.");
 
     private final int number;
     private final String sentence;

@@ -17,6 +17,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertUse;
 
 /**
  * One message on a stream. The record's components stand on the wire in this order. A text is its UTF-8 size and bytes, a
@@ -739,6 +742,56 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.STAGE_FAILED;
+        }
+    }
+
+    /**
+     * From a coordinator to a stage that has sent an {@link ExpertReport}, which answers with another.
+     *
+     * @param announced experts to prefetch, the likeliest first
+     * @param finished a session whose usage is wanted; 0 for none
+     */
+    record ExpertWish(long pipeline, Epoch epoch, int stage, List<ExpertId> announced, long finished) implements Frame {
+        public ExpertWish {
+            requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
+            requireRange("experts", announced.size(), 0, ExpertReport.MAX_EXPERTS);
+            announced = List.copyOf(announced);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EXPERT_WISH;
+        }
+    }
+
+    /**
+     * From a stage that pages experts to a coordinator with {@link Feature#PAGING}.
+     *
+     * @param resumed sessions that were told {@link ErrorCode#WAITING}, and whose experts have come
+     * @param usage of the session {@code finished}, the most used first
+     */
+    record ExpertReport(
+            long pipeline,
+            Epoch epoch,
+            int stage,
+            ExpertCounts counts,
+            List<Long> resumed,
+            long finished,
+            List<ExpertUse> usage)
+            implements Frame {
+        public static final int MAX_EXPERTS = 8192;
+
+        public ExpertReport {
+            requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
+            requireRange("sessions", resumed.size(), 0, Slice.MAX_SLICES);
+            requireRange("experts", usage.size(), 0, MAX_EXPERTS);
+            resumed = List.copyOf(resumed);
+            usage = List.copyOf(usage);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EXPERT_REPORT;
         }
     }
 

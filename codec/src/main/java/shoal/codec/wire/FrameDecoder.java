@@ -17,6 +17,9 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertUse;
 
 /**
  * Bytes of one stream to frames, as they come in. Holds at most one frame that is not whole yet, and nothing is allocated for
@@ -314,6 +317,28 @@ public final class FrameDecoder {
                         c.readLong("offset"),
                         c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
                         c.readSlice("bytes", c.remaining()));
+            case EXPERT_WISH ->
+                new Frame.ExpertWish(
+                        c.readLong("pipeline"),
+                        readEpoch(c),
+                        c.readUnsignedShort("stage"),
+                        readList(c, "experts", Frame.ExpertReport.MAX_EXPERTS, 2, () -> ExpertId.read(c)),
+                        c.readLong("session"));
+            case EXPERT_REPORT ->
+                new Frame.ExpertReport(
+                        c.readLong("pipeline"),
+                        readEpoch(c),
+                        c.readUnsignedShort("stage"),
+                        ExpertCounts.read(c),
+                        readList(c, "sessions", Slice.MAX_SLICES, 8, () -> c.readLong("session")),
+                        c.readLong("session"),
+                        readList(
+                                c,
+                                "experts",
+                                Frame.ExpertReport.MAX_EXPERTS,
+                                3,
+                                () -> new ExpertUse(
+                                        ExpertId.read(c), (int) c.readVarint("tokens", 1, Integer.MAX_VALUE))));
             case BARRIER ->
                 new Frame.Barrier(
                         c.readLong("pipeline"), readEpoch(c), c.readUnsignedShort("stage"), c.readInt("number"));

@@ -192,6 +192,21 @@ public final class FrameEncoder {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
                 w.putVarint(f.code().number()).putText(f.message());
             }
+            case Frame.ExpertWish f -> {
+                w.putLong(f.pipeline())
+                        .putInt(f.epoch().number())
+                        .putShort(f.stage())
+                        .putVarint(f.announced().size());
+                f.announced().forEach(id -> id.writeTo(w));
+                w.putLong(f.finished());
+            }
+            case Frame.ExpertReport f -> {
+                w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
+                f.counts().writeTo(w).putVarint(f.resumed().size());
+                f.resumed().forEach(w::putLong);
+                w.putLong(f.finished()).putVarint(f.usage().size());
+                f.usage().forEach(use -> use.id().writeTo(w).putVarint(use.tokens()));
+            }
             case Frame.Barrier f ->
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())

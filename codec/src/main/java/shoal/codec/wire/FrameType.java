@@ -52,6 +52,8 @@ public enum FrameType {
     EMBEDDED(0x3e, StreamKind.STAGE, Frame.Activation.MAX_VALUES_BYTES + 16),
     EMBED_FAILED(0x3f, StreamKind.STAGE, 2 * 1024),
     BARRIER(0xd0, StreamKind.STAGE, 32),
+    EXPERT_WISH(0xd1, StreamKind.STAGE, 65 * 1024),
+    EXPERT_REPORT(0xd2, StreamKind.STAGE, 132 * 1024),
     GENERATE(
             0x40,
             StreamKind.GENERATE,

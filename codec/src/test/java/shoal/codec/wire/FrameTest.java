@@ -31,6 +31,9 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertUse;
 
 class FrameTest {
     private static final KeyPair KEYS = keys();
@@ -129,6 +132,15 @@ class FrameTest {
                 new Frame.CopyTo(5, new Epoch(3), 1, CONTACT),
                 new Frame.CopyTo(5, new Epoch(3), 1, null),
                 new Frame.Barrier(5, new Epoch(3), 2, -7),
+                new Frame.ExpertWish(5, new Epoch(3), 2, List.of(new ExpertId(3, 700)), -7),
+                new Frame.ExpertReport(
+                        5,
+                        new Epoch(3),
+                        2,
+                        new ExpertCounts(1, 2, 3, 4, 5, 6, 7, 8, 9, 1L << 40),
+                        List.of(-1L),
+                        7,
+                        List.of(new ExpertUse(new ExpertId(3, 700), 12))),
                 new Frame.TokenBatch(
                         new BatchHead(
                                 5,

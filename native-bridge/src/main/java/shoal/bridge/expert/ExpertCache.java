@@ -23,6 +23,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.expert.CachedExpert.State;
 import shoal.bridge.kernel.ExpertPaging;
+import shoal.bridge.kernel.LateExperts;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.Bounds;
 import shoal.codec.expert.ExpertCounts;
@@ -58,6 +59,8 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     private final SequencedSet<CachedExpert> needed = new LinkedHashSet<>();
     private final SequencedSet<CachedExpert> guessed = new LinkedHashSet<>();
     private final SequencedSet<CachedExpert> announced = new LinkedHashSet<>();
+    private final Map<CachedExpert, CompletableFuture<Boolean>> reads = new HashMap<>();
+    private final ThreadLocal<@Nullable LateExperts> watchers = new ThreadLocal<>();
     private ExpertEvent.Listener listener = (_, _) -> {};
     private int prefetching;
     private boolean closed;
@@ -260,6 +263,31 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         return result;
     }
 
+    /** Runs a batch on this thread, and tells a watcher of its long waits. */
+    public void watching(@Nullable LateExperts watcher, Runnable batch) {
+        watchers.set(watcher);
+        try {
+            batch.run();
+        } finally {
+            watchers.remove();
+        }
+    }
+
+    @Override
+    public @Nullable LateExperts watcher() {
+        return watchers.get();
+    }
+
+    /** Completes, under the cache's lock, once no read of these experts is queued or under way. A read may have failed. */
+    public CompletableFuture<?> whenRead(int layer, int[] experts) {
+        CachedExpert[] all = layer(layer);
+        return locked(() -> CompletableFuture.allOf(Arrays.stream(experts)
+                .mapToObj(expert -> all[expert])
+                .filter(expert -> expert.state == State.LOADING || needed.contains(expert))
+                .map(expert -> reads.computeIfAbsent(expert, _ -> new CompletableFuture<>()))
+                .toArray(CompletableFuture<?>[]::new)));
+    }
+
     @Override
     public void chosen(SequenceMemory sequence, int layer, int expert) {
         usage.add(sequence, layer(layer)[expert].id);
@@ -343,6 +371,14 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
                 }
                 left -= awaitLoad(left);
             }
+        }
+
+        @Override
+        public int[] failed() {
+            return locked(() -> awaited.stream()
+                    .filter(expert -> expert.failure != null)
+                    .mapToInt(CachedExpert::expert)
+                    .toArray());
         }
 
         @Override
@@ -495,6 +531,10 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         } else {
             expert.pool.giveBack(vacate(expert));
             expert.failure = failure;
+        }
+        CompletableFuture<Boolean> awaited = reads.remove(expert);
+        if (awaited != null) {
+            awaited.complete(true);
         }
         loaded.signalAll();
         return true;

@@ -29,6 +29,9 @@ public interface ExpertPaging {
         /** The experts that {@link #next} has not given yet. */
         int[] awaited();
 
+        /** Those of them that cannot be had. */
+        int[] failed();
+
         /** Those that are still awaited are fetched all the same. */
         @Override
         void close();
@@ -47,6 +50,9 @@ public interface ExpertPaging {
      * @return (tokens, hidden), or null to fetch the expert; so does the caller if the future fails
      */
     @Nullable CompletableFuture<float[]> computeElsewhere(int layer, int expert, int tokens, Supplier<float[]> inputs);
+
+    /** Who is told of long waits on this thread; null for nobody. */
+    @Nullable LateExperts watcher();
 
     /** The router sent one token of a sequence to an expert. */
     void chosen(SequenceMemory sequence, int layer, int expert);

@@ -1,20 +1,26 @@
 package shoal.bridge.kernel.host;
 
+import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.ExpertPaging;
+import shoal.bridge.kernel.LateExperts;
+import shoal.bridge.kernel.MissingExpertException;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
+import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 
 /**
@@ -40,6 +46,14 @@ final class HostExperts {
 
         int tokens(int chosen) {
             return starts[chosen + 1] - starts[chosen];
+        }
+
+        /** The sequences that have chosen one of these experts. */
+        Set<SequenceMemory> sequences(int[] experts, BatchRows tokens) {
+            return Arrays.stream(order)
+                    .filter(each -> Arrays.stream(experts).anyMatch(expert -> expert == each >> Integer.SIZE))
+                    .mapToObj(each -> tokens.sequence((int) each / used))
+                    .collect(Collectors.toSet());
         }
 
         float[] gather(int chosen, float[] inputs) {
@@ -199,7 +213,7 @@ final class HostExperts {
         try (ExpertPaging.Turn turn = paged.paging().need(paged.layer(), wanted)) {
             asked.run();
             while (turn.awaited().length > 0) {
-                List<? extends ExpertPaging.Resident> ready = turn.next(Long.MAX_VALUE);
+                List<? extends ExpertPaging.Resident> ready = next(turn, work, paged, tokens);
                 forEach(
                         ready.size(),
                         tokens.count(),
@@ -210,6 +224,21 @@ final class HostExperts {
                                 0,
                                 arithmetic));
             }
+        }
+    }
+
+    private static List<? extends ExpertPaging.Resident> next(
+            ExpertPaging.Turn turn, Work work, PagedWeights paged, BatchRows tokens) {
+        LateExperts watcher = paged.paging().watcher();
+        try {
+            List<? extends ExpertPaging.Resident> ready =
+                    turn.next(watcher == null ? Long.MAX_VALUE : watcher.patienceNanos());
+            if (ready.isEmpty() && watcher != null) {
+                watcher.waiting(paged.layer(), turn.awaited(), work.sequences(turn.awaited(), tokens));
+            }
+            return ready;
+        } catch (UncheckedIOException failure) {
+            throw new MissingExpertException(failure, work.sequences(turn.failed(), tokens));
         }
     }
 

@@ -122,6 +122,7 @@ public final class ApiVerticle extends VerticleBase {
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
         new EmbeddingRoutes(bus, models, bodies, metrics).mount(router);
+        new GatekeeperRoutes(bus, models).mount(router);
         if (isGateway) {
             new Gateway(bus, doors).start();
             status.forward(router);

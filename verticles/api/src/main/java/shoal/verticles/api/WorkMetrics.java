@@ -1,7 +1,9 @@
 package shoal.verticles.api;
 
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Function;
+import shoal.codec.expert.ExpertCounts;
 import shoal.verticles.bus.Local;
 
 /** What stages and the ways between them take, in Prometheus' text format 0.0.4. */
@@ -34,7 +36,46 @@ final class WorkMetrics {
         models(text, work, "shoal_drafted_tokens_total", Local.ModelWork::draftedTokens);
         head(text, "shoal_accepted_tokens_total", "counter", "Guessed tokens that were right");
         models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
+        experts(text, work);
         return text.toString();
+    }
+
+    private static void experts(StringBuilder text, Local.Work work) {
+        experts(text, work, "hits_total", "Uses of an expert that was in memory", ExpertCounts::hits);
+        experts(text, work, "prefetch_hits_total", "Hits that a prefetch brought about", ExpertCounts::prefetchHits);
+        experts(text, work, "late_total", "Uses of an expert that a prefetch was still bringing", ExpertCounts::late);
+        experts(text, work, "misses_total", "Uses of an expert that nothing had foreseen", ExpertCounts::misses);
+        experts(
+                text,
+                work,
+                "remote_total",
+                "Experts that their holder was asked to compute",
+                ExpertCounts::computedElsewhere);
+        experts(text, work, "loaded_bytes_total", "Bytes of experts brought to memory", ExpertCounts::loadedBytes);
+        experts(text, work, "wasted_bytes_total", "Bytes prefetched and dropped unused", ExpertCounts::wastedBytes);
+        experts(
+                text,
+                work,
+                "wait_seconds_total",
+                "Time that computing waited for experts",
+                counts -> seconds(counts.waitNanos() / 1000));
+        experts(text, work, "resident_bytes", "Bytes of experts in memory", ExpertCounts::residentBytes);
+        experts(text, work, "limit_bytes", "Bytes that experts may take", ExpertCounts::limitBytes);
+    }
+
+    private static void experts(
+            StringBuilder text, Local.Work work, String name, String help, Function<ExpertCounts, Object> value) {
+        String metric = "shoal_expert_" + name;
+        if (work.models().stream()
+                .flatMap(model -> model.stages().stream())
+                .anyMatch(stage -> stage.experts() != null)) {
+            head(text, metric, name.endsWith("_total") ? "counter" : "gauge", help);
+            stages(
+                    text,
+                    work,
+                    metric,
+                    stage -> value.apply(Objects.requireNonNullElse(stage.experts(), ExpertCounts.NONE)));
+        }
     }
 
     private static void models(

@@ -31,6 +31,7 @@ import shoal.verticles.cli.model.QuantizeCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
+import shoal.verticles.cli.swarm.GatekeeperCommand;
 import shoal.verticles.cli.swarm.InviteCommand;
 import shoal.verticles.cli.swarm.JoinCommand;
 import shoal.verticles.cli.swarm.LeaveCommand;
@@ -87,6 +88,7 @@ final class ShoalCommand implements Runnable {
             entry("rm", RmCommand.class),
             entry("pin", PinCommand.class),
             entry("plan", PlanCommand.class),
+            entry("gatekeeper", GatekeeperCommand.class),
             entry("verify", VerifyCommand.class),
             entry("pause", RestCommand.Pause.class),
             entry("resume", RestCommand.Resume.class),

@@ -123,6 +123,13 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.Tokenize, Local.Tokenized> TOKENIZE = new Ask<>("local.tokenize");
 
+    /** The coordinator answers. */
+    public static final Ask<Local.AnnouncePrompt, Local.GatekeeperTold> ANNOUNCE_PROMPT =
+            new Ask<>("local.announce-prompt");
+
+    /** The coordinator answers. */
+    public static final Ask<Local.AskGatekeeper, Local.GatekeeperTold> GATEKEEPER = new Ask<>("local.gatekeeper");
+
     /** The HTTP server answers true once it listens to the generation. */
     public static final Ask<Local.GenerationInherited, Boolean> GENERATION_INHERITED =
             new Ask<>("local.generation-inherited");

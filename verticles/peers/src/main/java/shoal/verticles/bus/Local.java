@@ -20,6 +20,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
@@ -549,7 +550,27 @@ public sealed interface Local {
             List<StageWork> stages) {}
 
     /** By its own word, since its pipeline has so many stages. */
-    record StageWork(NodeId node, LayerRange layers, long busyMicros, long tokens, long batches) {}
+    record StageWork(
+            NodeId node,
+            LayerRange layers,
+            long busyMicros,
+            long tokens,
+            long batches,
+            @Nullable ExpertCounts experts) {
+        /** Of a stage that pages no experts. */
+        public StageWork(NodeId node, LayerRange layers, long busyMicros, long tokens, long batches) {
+            this(node, layers, busyMicros, tokens, batches, null);
+        }
+    }
+
+    /** A prompt, perhaps typed only in part, whose experts are to be prefetched. */
+    record AnnouncePrompt(String text) implements Local {}
+
+    /** @param trainClusters null to look only; 0 to train as many clusters as the requests allow */
+    record AskGatekeeper(@Nullable Integer trainClusters) implements Local {}
+
+    /** With keys as in JSON. */
+    record GatekeeperTold(Map<String, Object> report) implements Local {}
 
     /** How would layers be placed now, and what is each node worth? @param sequences as the profile's, null for that */
     record AskPlan(@Nullable Integer sequences) implements Local {}

@@ -38,6 +38,7 @@ public record Profile(
         Shard shard,
         Compute compute,
         Coordinator coordinator,
+        Gatekeeper gatekeeper,
         Api api,
         Relay relay,
         Wake wake,
@@ -235,6 +236,13 @@ public record Profile(
         public int threadCount() {
             return threads == 0 ? Runtime.getRuntime().availableProcessors() : threads;
         }
+    }
+
+    public record Gatekeeper(List<Rule> rules) {
+        public record Rule(
+                String name,
+                List<String> keywords,
+                @Nullable List<String> experts) {}
     }
 
     public record Coordinator(

@@ -262,6 +262,13 @@ public final class ProfileReader {
             });
             return origin(full) + full + " is no key of a profile; known here are " + String.join(", ", known) + ".";
         }
+        if (error.getKeyword().equals("required")) {
+            return origin(key) + key + " lacks the key " + error.getProperty() + ". Add it.";
+        }
+        if (error.getKeyword().equals("pattern") && !rule.has("default") && rule.has("description")) {
+            return origin(key) + key + " is " + found + ", allowed is "
+                    + rule.get("description").asString() + ".";
+        }
         return origin(key) + key + " is " + found + ", allowed is " + allowed(rule) + ".";
     }
 

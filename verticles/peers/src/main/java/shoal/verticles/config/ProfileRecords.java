@@ -60,6 +60,13 @@ final class ProfileRecords {
         if (type == List.class && isListOfText(component.getGenericType())) {
             return node.valueStream().map(JsonNode::asString).toList();
         }
+        if (component.getGenericType() instanceof ParameterizedType list
+                && list.getActualTypeArguments()[0] instanceof Class<?> element
+                && element.isRecord()) {
+            return node.valueStream()
+                    .map(each -> read(each, element.asSubclass(Record.class)))
+                    .toList();
+        }
         if (type.isRecord()) {
             return read(node, type.asSubclass(Record.class));
         }

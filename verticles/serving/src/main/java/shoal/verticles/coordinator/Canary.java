@@ -17,6 +17,9 @@ import shoal.codec.wire.TokenLogprob;
  * what its last stage samples from the vector is ignored.
  */
 final class Canary {
+    /** Stands for the user of what a swarm generates for itself. */
+    static final String USER = "canary";
+
     private Canary() {}
 
     /** Fails with the reason, or when the time is up. */
@@ -36,23 +39,22 @@ final class Canary {
             int tokens,
             BooleanSupplier enough) {
         Promise<Void> passed = Promise.promise();
-        long id = generations.run(
-                model, through, prompt, tokens, Sampling.GREEDY, 0, "canary", new Generations.Listener() {
-                    @Override
-                    public boolean token(int sampled, float logProbability, List<TokenLogprob> top) {
-                        return enough.getAsBoolean();
-                    }
+        long id = generations.run(model, through, prompt, tokens, Sampling.GREEDY, 0, USER, new Generations.Listener() {
+            @Override
+            public boolean token(int sampled, float logProbability, List<TokenLogprob> top) {
+                return enough.getAsBoolean();
+            }
 
-                    @Override
-                    public void finished(Frame.StopReason reason) {
-                        passed.tryComplete();
-                    }
+            @Override
+            public void finished(Frame.StopReason reason) {
+                passed.tryComplete();
+            }
 
-                    @Override
-                    public void failed(ErrorCode code, String message) {
-                        passed.tryFail(new CommandException("the canary token did not pass: " + message));
-                    }
-                });
+            @Override
+            public void failed(ErrorCode code, String message) {
+                passed.tryFail(new CommandException("the canary token did not pass: " + message));
+            }
+        });
         long timer = vertx.setTimer(patience.toMillis(), _ -> {
             if (passed.tryFail(new CommandException(
                     "the canary token did not pass within " + patience.toSeconds() + " s through " + through))) {

@@ -71,6 +71,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         bus.answerLocally(
                 Addresses.WORK,
                 _ -> Future.succeededFuture(new Local.Work(upkeep.generations().work())));
+        upkeep.generations().answerForGatekeeper(bus, () -> serving().model());
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(Addresses.PROOF, wish -> {
             Requests.Serving serving = serving();

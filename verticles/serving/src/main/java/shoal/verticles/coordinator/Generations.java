@@ -9,9 +9,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,6 +32,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TokenLogprob;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
@@ -59,6 +62,7 @@ final class Generations implements Served.Wires {
     private final Map<Pipeline, Model> tried = new WeakHashMap<>();
     private final Map<NodeId, Future<FrameStream>> ways = new HashMap<>();
     private final Consumer<NodeId> slow;
+    private final Gatekeeping gatekeeping;
     private Course course = new Course() {};
     private @Nullable DraftModel draft;
     private int term = 1;
@@ -128,6 +132,7 @@ final class Generations implements Served.Wires {
         this.profile = profile;
         this.trouble = trouble;
         this.slow = slow;
+        gatekeeping = new Gatekeeping(vertx, profile);
         endpoint.onStream(StreamKind.STAGE, this::hear);
         endpoint.onPeerLost(this::lost);
     }
@@ -241,6 +246,7 @@ final class Generations implements Served.Wires {
                 pictures == null ? List.of() : pictures.spans());
         Served served = models.get(model.name());
         if (served != null && through.epoch().compareTo(served.pipeline().epoch()) <= 0) {
+            gatekeeping.begins(served, request);
             served.submit(request, listener);
         } else {
             tryOut(model, through, request, listener);
@@ -371,6 +377,12 @@ final class Generations implements Served.Wires {
         }
     }
 
+    /** @param model gives the one that is served, or throws why none is */
+    void answerForGatekeeper(CommandBus bus, Supplier<Model> model) {
+        gatekeeping.answer(
+                bus, () -> Objects.requireNonNull(models.get(model.get().name())));
+    }
+
     /** Null unless the model embeds and is served here. */
     @Nullable Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
@@ -417,6 +429,11 @@ final class Generations implements Served.Wires {
     @Override
     public void outranked(int by) {
         course.outranked(by);
+    }
+
+    @Override
+    public void ended(Served served, long session) {
+        gatekeeping.ends(served, session);
     }
 
     @Override
@@ -470,6 +487,7 @@ final class Generations implements Served.Wires {
             switch (frame) {
                 case Frame.TokensSampled result -> deliver(stream, result.pipeline(), served -> served.hear(result));
                 case Frame.StageFailed failure -> deliver(stream, failure.pipeline(), served -> served.hear(failure));
+                case Frame.ExpertReport report -> deliver(stream, report.pipeline(), served -> served.hear(report));
                 case Frame.Barrier barrier -> deliver(stream, barrier.pipeline(), served -> served.hear(barrier));
                 case Frame.Embedded result ->
                     deliver(

@@ -56,6 +56,7 @@ final class Served {
     private final Map<Long, Running> running = new HashMap<>();
     private final Troubled troubled;
     private final @Nullable Embeddings embeddings;
+    private final PagingStages paging;
     private Map<NodeId, FrameStream> ways = Map.of();
     private List<String> orders = List.of();
     private List<@Nullable Contact> spares = List.of();
@@ -101,6 +102,9 @@ final class Served {
         /** A node works for another coordinator under this term. */
         void outranked(int by);
 
+        /** A generation is over, whether it failed or not. */
+        default void ended(Served served, long session) {}
+
         /** A node computes much slower than it did. */
         void slow(NodeId node);
 
@@ -138,6 +142,7 @@ final class Served {
         this.model = model;
         this.pipeline = pipeline;
         this.troubled = troubled;
+        paging = new PagingStages(number, pipeline.epoch(), this::send);
         scheduler = new Scheduler(number, settings, Served::guess).reportingCacheHits();
         if (wires.draft() != null) {
             scheduler.withDraftModel();
@@ -208,7 +213,8 @@ final class Served {
                                     hop.shard().layers(),
                                     load.busyMicros(stage),
                                     load.tokens(stage),
-                                    load.batches(stage));
+                                    load.batches(stage),
+                                    paging.counts(stage));
                         })
                         .toList());
     }
@@ -268,6 +274,7 @@ final class Served {
             older.add(before);
         }
         pipeline = now;
+        paging.moveTo(now.epoch());
         pace = new Pace();
         joined = false;
         route = null;
@@ -471,6 +478,18 @@ final class Served {
         }
     }
 
+    PagingStages paging() {
+        return paging;
+    }
+
+    void hear(Frame.ExpertReport report) {
+        if (report.epoch().equals(pipeline.epoch())
+                && report.stage() < pipeline.hops().size()) {
+            paging.hear(report);
+            report.resumed().forEach(session -> driver.feed(new Input.Resume(session)));
+        }
+    }
+
     void hear(Frame.Barrier barrier) {
         if (route != null) {
             route.passed(barrier);
@@ -494,6 +513,7 @@ final class Served {
         for (int stage = 0; stage < pipeline.hops().size(); stage++) {
             closeStage(pipeline, stage);
         }
+        running.keySet().forEach(session -> wires.ended(this, session));
         var left = List.copyOf(running.values());
         running.clear();
         left.forEach(generation -> generation.listener.failed(code, message));
@@ -529,12 +549,14 @@ final class Served {
                 }
             }
             case Effect.Finish(long session, Frame.StopReason reason) -> {
+                wires.ended(this, session);
                 Running generation = running.remove(session);
                 if (generation != null) {
                     generation.listener.finished(reason);
                 }
             }
             case Effect.Fail(long session, ErrorCode code, String message) -> {
+                wires.ended(this, session);
                 Running generation = running.remove(session);
                 if (generation != null) {
                     generation.listener.failed(code, message);

@@ -79,7 +79,12 @@ public final class InferenceStageVerticle extends VerticleBase {
     private record Key(long pipeline, int stage) {}
 
     /** What this node is in a pipeline, and who is beside it in the present epoch. */
-    private record Member(Command.ExecuteTask task, PipelineStage stage, CopySender copies, Ways ways) {
+    private record Member(
+            Command.ExecuteTask task,
+            PipelineStage stage,
+            CopySender copies,
+            Ways ways,
+            @Nullable ExpertReports experts) {
         @Nullable FrameStream next() {
             return ways.next();
         }
@@ -266,7 +271,14 @@ public final class InferenceStageVerticle extends VerticleBase {
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
         CopySender copies =
                 known != null ? known.copies() : new CopySender(vertx, endpoint, compute, runs, host.order());
-        members.put(key, new Member(task, runs, copies, ways));
+        members.put(
+                key,
+                new Member(
+                        task,
+                        runs,
+                        copies,
+                        ways,
+                        ExpertReports.begin(context, runs.paging(), task, ways.coordinator())));
         return compute.run(() -> {
             boolean fresh = runs.join(task.epoch());
             StageRoom room = host.room(stage);
@@ -304,11 +316,12 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private PipelineStage pipelineStage(Command.ExecuteTask task, Stage stage) {
         return new PipelineStage(
-                stage,
-                () -> Objects.requireNonNull(host.tokenizer(task.infoHash(), task.layers())),
-                profile.compute().replayBytes(),
-                shelf,
-                nanos -> host.computed(stage, nanos));
+                        stage,
+                        () -> Objects.requireNonNull(host.tokenizer(task.infoHash(), task.layers())),
+                        profile.compute().replayBytes(),
+                        shelf,
+                        nanos -> host.computed(stage, nanos))
+                .paged(host.expertCache(stage), StagePaging.PATIENCE_NANOS);
     }
 
     private Future<Stage> stageOf(Command.ExecuteTask task) {
@@ -401,6 +414,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 new Key(batch.head().pipeline(), batch.head().stage());
             case Frame.Replay(BatchHead head) -> new Key(head.pipeline(), head.stage());
             case Frame.PictureRows rows -> new Key(rows.pipeline(), 0);
+            case Frame.ExpertWish wish -> new Key(wish.pipeline(), wish.stage());
             case Frame.CopyTo copies -> new Key(copies.pipeline(), copies.stage());
             default -> null;
         };
@@ -455,6 +469,12 @@ public final class InferenceStageVerticle extends VerticleBase {
                 });
             case Frame.Embed texts -> embed(texts, done);
             case Frame.Release release -> release(release);
+            case Frame.ExpertWish wish -> {
+                Member member = member(wish.pipeline(), wish.epoch(), wish.stage());
+                if (member != null && member.experts() != null) {
+                    member.experts().take(wish);
+                }
+            }
             case Frame.Barrier barrier -> {
                 Member member = member(barrier.pipeline(), barrier.epoch(), barrier.stage());
                 if (member != null) {
@@ -533,6 +553,9 @@ public final class InferenceStageVerticle extends VerticleBase {
             if (result.succeeded()) {
                 handOn(member, result.result());
                 member.copies().look(member.task());
+                if (member.experts() != null) {
+                    member.experts().sent(result.result());
+                }
             } else {
                 List<Long> all = head.slices().stream().map(Slice::session).toList();
                 tellFailure(member, head.number(), all, result.cause());

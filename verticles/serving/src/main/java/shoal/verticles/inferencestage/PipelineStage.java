@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.generate.Snapshots;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
@@ -64,6 +65,7 @@ final class PipelineStage implements AutoCloseable {
     private final Map<Long, StageSampling> samplings = new HashMap<>();
     private final LongConsumer tokenNanos;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
+    private @Nullable StagePaging paging;
     private float[] logits = new float[0];
     private ActivationType loggedType = ActivationType.F32;
 
@@ -105,6 +107,16 @@ final class PipelineStage implements AutoCloseable {
 
     Stage stage() {
         return stage;
+    }
+
+    /** Before its first micro-batch. @param cache null if the stage's experts are not paged */
+    PipelineStage paged(@Nullable ExpertCache cache, long patienceNanos) {
+        paging = cache == null ? null : new StagePaging(stage, cache, patienceNanos);
+        return this;
+    }
+
+    @Nullable StagePaging paging() {
+        return paging;
     }
 
     StageEmbedding embedding() {
@@ -186,10 +198,11 @@ final class PipelineStage implements AutoCloseable {
             }
             output = rows.output(stage.outputBytes(batch));
             long computing = System.nanoTime();
-            if (guessing == null) {
-                stage.run(batch, output);
-            } else {
-                guessing.run(stage, head, batch, output);
+            if (paging == null) {
+                compute(head, batch, output);
+            } else if (paging.run(head, batch, () -> compute(head, batch, output))
+                    instanceof StagePaging.Setback setback) {
+                return failed(head, setback.sessions(), setback.code(), setback.why());
             }
             if (isOneEarlyToken(head)) {
                 tokenNanos.accept(System.nanoTime() - computing);
@@ -202,6 +215,14 @@ final class PipelineStage implements AutoCloseable {
         return stage.isLast()
                 ? sampled(head, output, busyBefore, begun)
                 : handedOn(task, head, output, busyBefore, begun);
+    }
+
+    private void compute(BatchHead head, Batch batch, MemorySegment output) {
+        if (guessing == null) {
+            stage.run(batch, output);
+        } else {
+            guessing.run(stage, head, batch, output);
+        }
     }
 
     private boolean resumes(long session, int position) {

@@ -31,6 +31,7 @@ import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.pipeline.StageTraits;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
@@ -47,6 +48,8 @@ final class StageLoop implements AutoCloseable {
 
     private final Tokenizer tokenizer;
     int failures;
+    boolean mayFail;
+    private final ArrayDeque<StagePaging.Deferral> deferrals = new ArrayDeque<>();
     private final List<Stage> layers;
     ActivationType type;
     private final long stepNanos;
@@ -172,6 +175,16 @@ final class StageLoop implements AutoCloseable {
         return true;
     }
 
+    /** Waits for the experts of the sequences that were set aside first, and resumes them. @return false if none was */
+    boolean awaitExperts() {
+        StagePaging.Deferral first = deferrals.poll();
+        if (first != null) {
+            first.experts().join();
+            first.sessions().forEach(session -> inputs.add(new Input.Resume(session)));
+        }
+        return first != null;
+    }
+
     private void carryOut(Effect effect) {
         switch (effect) {
             case Effect.Send(Frame frame) -> take(0, frame);
@@ -190,6 +203,7 @@ final class StageLoop implements AutoCloseable {
                 lastLogProbability = emit.logProbability();
             }
             case Effect.Finish(long session, Frame.StopReason reason) -> ended.put(session, reason.name());
+            case Effect.Fail fail when mayFail -> ended.put(fail.session(), fail.message());
             case Effect.Fail fail -> throw new AssertionError(fail.toString());
             case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
             case Effect.Proven _ -> {}
@@ -238,6 +252,12 @@ final class StageLoop implements AutoCloseable {
             case Frame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
             case Frame.StageFailed failed -> {
                 failures++;
+                if (failed.code() == ErrorCode.WAITING) {
+                    deferrals.add(stages[stage]
+                            .paging()
+                            .takeDeferral(failed.sessions())
+                            .orElseThrow());
+                }
                 inputs.add(new Input.Failed(failed));
             }
             default -> take(stage + 1, result);

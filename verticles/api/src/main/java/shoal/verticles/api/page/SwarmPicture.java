@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
@@ -57,8 +58,9 @@ final class SwarmPicture {
                             each.node().equals(stage.node()) && each.layers().equals(stage.layers()))
                     .findFirst()
                     .orElse(stage);
-            stages.addObject()
-                    .put("node", stage.node().toHex())
+            ObjectNode entry = stages.addObject();
+            writeExperts(entry, stage.experts());
+            entry.put("node", stage.node().toHex())
                     .put("tokens_per_second", rate((double) stage.tokens() - earlier.tokens(), seconds))
                     .put("busy", Math.min(1, rate((stage.busyMicros() - earlier.busyMicros()) / 1e6, seconds)))
                     .putArray("layers")
@@ -71,6 +73,16 @@ final class SwarmPicture {
             writeLink(links.addObject(), from, self);
         }
         return json;
+    }
+
+    private static void writeExperts(ObjectNode stage, @Nullable ExpertCounts counts) {
+        if (counts != null) {
+            stage.putObject("experts")
+                    .put("resident_bytes", counts.residentBytes())
+                    .put("hits", counts.hits())
+                    .put("late", counts.late())
+                    .put("misses", counts.misses());
+        }
     }
 
     /** The way is the sender's own word; an older node has none. */

@@ -82,7 +82,7 @@ public final class CoordinatorDoor {
     }
 
     private URI base() throws IOException {
-        String text = at == null ? "" : at.contains("://") ? at : "http://" + at;
+        String text = at == null ? "http://127.0.0.1:8080" : at.contains("://") ? at : "http://" + at;
         try {
             URI uri = URI.create(text);
             if (uri.getHost() != null

@@ -1,0 +1,107 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.codec.base.Bounds;
+import shoal.codec.expert.GatekeeperTraining;
+import shoal.verticles.cli.common.ErrorLine;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Shows or trains a running coordinator's gatekeeper. */
+@Command(
+        name = "gatekeeper",
+        description =
+                "Show the clusters of experts that a swarm prefetches for a prompt, or train them from its latest requests.",
+        mixinStandardHelpOptions = true)
+public final class GatekeeperCommand implements Callable<Integer> {
+    @Mixin
+    private final CoordinatorDoor door = new CoordinatorDoor();
+
+    @Parameters(
+            index = "0",
+            arity = "0..1",
+            defaultValue = "show",
+            paramLabel = "show|train",
+            description = "What to do (default: show).")
+    private String action = "";
+
+    @Option(
+            names = "--model",
+            paramLabel = "NAME",
+            defaultValue = "",
+            description = "Which model's, where a swarm serves several.")
+    private String model = "";
+
+    @Option(
+            names = "--clusters",
+            paramLabel = "N",
+            description = "With train: at most so many clusters (default: by the number of requests).")
+    private @Nullable Integer clusters;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    private boolean json;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        boolean trains = action.equals("train");
+        if (!trains && !action.equals("show")) {
+            throw new IllegalArgumentException("the action is '" + action + "', allowed are show and train");
+        }
+        ObjectNode body =
+                JsonMapper.shared().createObjectNode().put("model", model).put("train", trains);
+        if (clusters != null) {
+            if (!trains) {
+                throw new IllegalArgumentException("--clusters goes with 'gatekeeper train'");
+            }
+            body.put(
+                    "clusters",
+                    Bounds.requireRange("--clusters", clusters.intValue(), 1, GatekeeperTraining.MOST_CLUSTERS));
+        }
+        JsonNode told = door.post("gatekeeper", body);
+        System.out.print(json ? told + "\n" : text(told));
+        return 0;
+    }
+
+    private static String text(JsonNode told) {
+        int requests = told.path("requests").asInt();
+        var text = new StringBuilder(
+                told.has("accuracy")
+                        ? String.format(
+                                Locale.ROOT,
+                                "Trained on %,d requests. The words of %.0f %% of the held-out ones named the right cluster.%n",
+                                requests,
+                                100 * told.path("accuracy").asDouble())
+                        : String.format(Locale.ROOT, "The coordinator knows the experts of %,d requests.%n", requests));
+        if (told.path("clusters").isEmpty()) {
+            return text
+                    + "It has no clusters yet: run 'shoal gatekeeper train', or write gatekeeper.rules into its profile.\n";
+        }
+        String row = "%-16s %-10s %8s %8s  %s%n";
+        text.append(String.format(
+                Locale.ROOT, "%n" + row, "cluster", "named by", "requests", "experts", "most used (layer:expert)"));
+        for (JsonNode cluster : told.path("clusters")) {
+            text.append(String.format(
+                    Locale.ROOT,
+                    row,
+                    ErrorLine.printable(cluster.path("name").asString()),
+                    cluster.path("by").asString(),
+                    cluster.path("requests").asInt(),
+                    cluster.path("experts").asInt(),
+                    cluster.path("most_used")
+                            .valueStream()
+                            .limit(5)
+                            .map(JsonNode::asString)
+                            .collect(Collectors.joining(" "))));
+        }
+        return text.toString();
+    }
+}
