@@ -24,7 +24,8 @@ public final class ExpertsCommand extends BenchCommand {
     private static final Map<String, Part> PARTS = new LinkedHashMap<>();
 
     static {
-        // paging and hits
+        PARTS.put("paging", new PagingPart());
+        PARTS.put("hits", new HitsPart());
 
         // peer and distance
 

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -18,17 +19,17 @@ import tools.jackson.databind.json.JsonMapper;
  * @param name in tables
  * @param extra options beyond the usual ones
  */
-record LlamaBench(String name, Path program, List<String> extra) {
+public record LlamaBench(String name, Path program, List<String> extra) {
     private static final long MAX_MINUTES = 30;
 
     /** The depth of a program that prints none, and so has no option {@code -d}. */
     static final int NO_DEPTH = -1;
 
     /** Tokens a second, NaN where the program did not say; and behind how many tokens it generated. */
-    record Rates(double prefill, double decode, int depth) {}
+    public record Rates(double prefill, double decode, int depth) {}
 
     /** {@code NAME=PATH}, or a path alone. @throws IOException if there is no such program */
-    static LlamaBench parse(String text, List<String> extra) throws IOException {
+    public static LlamaBench parse(String text, List<String> extra) throws IOException {
         int equals = text.indexOf('=');
         Path path = Path.of(text.substring(equals + 1)).toAbsolutePath();
         if (!Files.isExecutable(path)) {
@@ -40,6 +41,12 @@ record LlamaBench(String name, Path program, List<String> extra) {
 
     /** One run. @throws IOException in one line if it crashes or says nothing useful */
     Rates run(Path model, int threads, int prompt, int generate, int depth) throws IOException, InterruptedException {
+        return run(UnaryOperator.identity(), model, threads, prompt, generate, depth);
+    }
+
+    /** @param around puts a program that starts it before its command line */
+    public Rates run(UnaryOperator<List<String>> around, Path model, int threads, int prompt, int generate, int depth)
+            throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(
                 program.toString(),
                 "-m",
@@ -59,7 +66,7 @@ record LlamaBench(String name, Path program, List<String> extra) {
         }
         command.addAll(extra);
         Path errors = Files.createTempFile("shoal-peer-", ".log");
-        Process process = new ProcessBuilder(command)
+        Process process = new ProcessBuilder(around.apply(command))
                 .redirectError(errors.toFile())
                 .directory(
                         program.getParent() == null ? null : program.getParent().toFile())
