@@ -62,6 +62,7 @@ class HouseTest {
             "verticles.torrent",
             "verticles.coordinator",
             "verticles.projector",
+            "verticles.prefix",
             "verticles.wake",
             "verticles.link",
             "verticles.api");
@@ -79,6 +80,16 @@ class HouseTest {
         }
         may("verticles.cli.model", "bridge.expert", "codec.expert");
         may("codec.wake", "codec.base");
+        may("codec.prefix", "codec.base", "codec.metainfo", "codec.wire");
+        may("bridge.prefix", "bridge.kernel", "bridge.kernel.host", "bridge.model", "codec.base", "codec.prefix");
+        may("verticles.prefix", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.prefix");
+        may("verticles.prefix", "codec.dht", "codec.metainfo", "codec.prefix");
+        may("verticles.bus", "bridge.prefix");
+        may("verticles.inferencestage", "bridge.prefix");
+        may("verticles.coordinator", "codec.prefix");
+        may("verticles.launcher", "codec.prefix");
+        may("verticles.torrent.webrtc", "codec.prefix");
+        may("verticles.cli", "bridge.prefix", "codec.prefix", "verticles.prefix");
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");

@@ -3,7 +3,10 @@ package shoal.codec.pipeline;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
 
 /**
  * Which sequences have pages in the stages: those that run, and those that are over and are kept for others that begin like them. Lets
@@ -90,6 +93,32 @@ final class Residents {
             next.active = true;
             active.add(next);
         }
+    }
+
+    int cachedFor(Sequence wanted) {
+        PrefixIndex.Match match = index.find(wanted, pool.hasStates());
+        return match == null ? 0 : match.positions();
+    }
+
+    /** Keeps a session that the stages have restored, or releases it if it has no tokens or there is no room. */
+    void restore(long session, List<Integer> tokens) {
+        if (tokens.isEmpty() || !makeRoom(PagePool.pagesOf(tokens.size()), leastStates(), null)) {
+            released.add(session);
+            return;
+        }
+        var sequence = new Sequence(new Scheduler.Request(
+                session, tokens, tokens.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, ""));
+        pool.grow(sequence.pages, tokens.size());
+        sequence.computed = tokens.size();
+        sequence.dispatched = tokens.size();
+        sequence.over = true;
+        sequence.whole = true;
+        if (pool.hasStates()) {
+            sequence.snapshots.hold(List.of(tokens.size()));
+            sequence.listedSnapshots = 1;
+        }
+        index.note(sequence);
+        keepOrRelease(sequence);
     }
 
     private int leastStates() {

@@ -220,6 +220,13 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** The answer to an {@link Effect.Guess}; it may be empty. @param firstPosition the number of tokens that were given */
         record Guessed(long session, int line, int firstPosition, List<Integer> tokens) implements Input {}
 
+        /**
+         * The stages hold a kept prefix as this session. It counts as a finished request that later ones may fork.
+         *
+         * @param tokens whole pages; none if the restore failed, so that the stages which have the session drop it
+         */
+        record Restored(Epoch epoch, long session, List<Integer> tokens) implements Input {}
+
         record Tick() implements Input {}
     }
 
@@ -361,6 +368,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return residents.reusedPositions();
     }
 
+    /** How many first tokens of a request the stages have in memory now. */
+    public int cachedFor(Request request) {
+        return residents.cachedFor(new Sequence(request));
+    }
+
     /** Positions that were sent once more to stages that took over. */
     public long replayedPositions() {
         return replayed;
@@ -417,6 +429,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                     runAhead.guessed(sequence, answer, nowNanos);
                 }
             }
+            case Input.Restored restored ->
+                residents.restore(
+                        restored.session(),
+                        state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of());
             case Input.Tick() -> tick(nowNanos);
         }
         switch (state) {

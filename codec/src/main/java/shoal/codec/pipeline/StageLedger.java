@@ -28,6 +28,7 @@ public final class StageLedger {
         private int confirmed;
         private int lastNumber;
         private boolean computedAny;
+        private boolean restored;
     }
 
     /** The stage belongs to this epoch from now on; what it holds stays. @return false if it belongs to it, or to a newer one, already */
@@ -99,6 +100,13 @@ public final class StageLedger {
         known.confirmed = positions;
     }
 
+    /** The stage holds a kept prefix, which no micro-batch will touch. So any release drops it. */
+    public void restored(long session, int positions) {
+        Held known = held.computeIfAbsent(session, _ -> new Held());
+        known.length = positions;
+        known.restored = true;
+    }
+
     /** What was computed of a sequence is of no use. */
     public void forget(long session) {
         held.remove(session);
@@ -124,7 +132,7 @@ public final class StageLedger {
         var dropped = new ArrayList<Long>();
         for (long session : release.sessions()) {
             Held known = held.get(session);
-            if (known != null && known.lastNumber - release.beforeMicroBatch() < 0) {
+            if (known != null && (known.restored || known.lastNumber - release.beforeMicroBatch() < 0)) {
                 held.remove(session);
                 dropped.add(session);
             }

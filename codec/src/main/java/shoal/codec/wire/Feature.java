@@ -17,7 +17,9 @@ public enum Feature {
     /** The sender takes {@link Frame.ExpertReport} and {@link ErrorCode#WAITING} from stages. */
     PAGING(StreamKind.STAGE),
     /** The sender takes {@link StreamKind#RELAY}. */
-    RELAY(StreamKind.RELAY);
+    RELAY(StreamKind.RELAY),
+    /** The sender knows {@link StreamKind#PREFIX} and {@link StreamKind#PREFILL}; it may still refuse them. */
+    PREFIXES(null);
 
     private final @Nullable StreamKind stream;
 

@@ -1430,6 +1430,36 @@ public sealed interface Frame {
         }
     }
 
+    // --------------------------------------------------------------------------------------- PREFIX, PREFILL
+
+    /** One {@code shoal.codec.prefix.PrefixMessage}. */
+    record Prefix(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 3 << 20;
+
+        public Prefix {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.PREFIX;
+        }
+    }
+
+    /** One {@code shoal.codec.prefix.PrefillMessage}. */
+    record Prefill(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 5 << 20;
+
+        public Prefill {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.PREFILL;
+        }
+    }
+
     // ---------------------------------------------------------------------------------------------- COMMAND
 
     /** A request, its reply, or a broadcast, as the event bus would carry it. */

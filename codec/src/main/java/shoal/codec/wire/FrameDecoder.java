@@ -431,6 +431,8 @@ public final class FrameDecoder {
             case WAKE_OFFER -> readWakeOffer(c);
             case WAKE_NEIGHBOUR -> new Frame.WakeNeighbour(readWakeOffer(c));
             case WAKE_DONE -> new Frame.WakeDone(readFlag(c, "succeeded"));
+            case PREFIX -> new Frame.Prefix(c.readSlice("message", c.remaining()));
+            case PREFILL -> new Frame.Prefill(c.readSlice("message", c.remaining()));
             case NEED_NODES -> new Frame.NeedNodes();
             case WAKING_NODES -> new Frame.WakingNodes(c.readText("reason", Frame.MAX_TEXT_BYTES));
             case DIAL_BACK -> new Frame.DialBack(readEndpoint(c));

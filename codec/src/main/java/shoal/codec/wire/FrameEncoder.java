@@ -45,6 +45,8 @@ public final class FrameEncoder {
             case Frame.KeyValues copied -> copied.pages();
             case Frame.SnapshotPart part -> part.bytes();
             case Frame.Metadata metadata -> metadata.pieceLayer();
+            case Frame.Prefix prefix -> prefix.message();
+            case Frame.Prefill prefill -> prefill.message();
             case Frame.DoorAsk ask -> ask.body();
             case Frame.EncodePicture picture -> picture.rgb();
             case Frame.PictureVectors vectors -> vectors.values();
@@ -297,6 +299,7 @@ public final class FrameEncoder {
             case Frame.WakeOffer f -> putWakeOffer(w, f);
             case Frame.WakeNeighbour f -> putWakeOffer(w, f.sleeper());
             case Frame.WakeDone f -> w.putByte(f.succeeded() ? 1 : 0);
+            case Frame.Prefix _, Frame.Prefill _ -> {}
             case Frame.WakingNodes f -> w.putText(f.reason());
             case Frame.DialBack f -> putEndpoint(w, f.address());
             case Frame.DialedBack f -> putEndpoint(w.putText(f.failure()), f.bus());

@@ -108,6 +108,9 @@ public enum FrameType {
     NEED_NODES(0xe4, StreamKind.WAKE, 0),
     WAKING_NODES(0xe5, StreamKind.WAKE, 2 * 1024),
 
+    PREFIX(0xf0, StreamKind.PREFIX, Frame.Prefix.MAX_BYTES),
+    PREFILL(0xf1, StreamKind.PREFILL, Frame.Prefill.MAX_BYTES),
+
     ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
     PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);
 

@@ -28,9 +28,9 @@ public enum Right {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, PUSH -> FILES;
-            case GENERATE, DOOR, WAKE -> ASK;
+            case PREFILL, GENERATE, DOOR, WAKE -> ASK;
             case STAGE, COMMAND -> COMPUTE;
-            case WATCH, JOURNAL, PICTURE, REACH -> COORDINATE;
+            case PREFIX, WATCH, JOURNAL, PICTURE, REACH -> COORDINATE;
         };
     }
 
@@ -39,6 +39,8 @@ public enum Right {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, PUSH, REACH -> FILES;
+            case PREFIX -> COMPUTE;
+            case PREFILL -> ASK; // A machine that only asks passes the question on.
             case STAGE, COMMAND, WATCH, PICTURE, WAKE -> COMPUTE;
             case GENERATE, DOOR, JOURNAL -> COORDINATE;
         };

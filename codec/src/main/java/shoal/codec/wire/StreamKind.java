@@ -33,7 +33,11 @@ public enum StreamKind {
     /** A machine stays reachable through a relay, and looks for a direct path. */
     RELAY(13),
     /** Sleeping machines are woken for a request. */
-    WAKE(14);
+    WAKE(14),
+    /** A coordinator has nodes find, lend, restore and keep the state of a prompt's beginning. */
+    PREFIX(16),
+    /** A machine has another one read a prompt, and gets its keys and values. */
+    PREFILL(18);
 
     private final int number;
 

@@ -210,6 +210,8 @@ class FrameTest {
                 new Frame.WakeNeighbour(new Frame.WakeOffer(1, 0x0a000000, 8)),
                 new Frame.WakeDone(true),
                 new Frame.NeedNodes(),
+                new Frame.Prefix(buffer(9)),
+                new Frame.Prefill(buffer(9)),
                 new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),

@@ -56,6 +56,7 @@ public final class LocalGenerator implements AutoCloseable {
     private final @Nullable DraftBlock draftBlock;
     private final DraftDepth draftDepth = new DraftDepth();
     private final boolean needsSnapshots;
+    private @Nullable PromptSource source;
     private int mostSnapshots = SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED;
 
     private LocalGenerator(Tokenizer tokenizer, List<Stage> stages, int chunk) {
@@ -150,6 +151,20 @@ public final class LocalGenerator implements AutoCloseable {
                 : LONGEST_DRAFT;
     }
 
+    /** The stage that has all layers. @throws IllegalStateException if the model is cut into several */
+    public Stage onlyStage() {
+        if (stages.size() != 1) {
+            throw new IllegalStateException("the model is cut into " + stages.size() + " stages");
+        }
+        return stages.getFirst();
+    }
+
+    /** Asks this source before each prompt without pictures. The model must be in one stage. */
+    public void takePromptsFrom(PromptSource elsewhere) {
+        onlyStage();
+        source = elsewhere;
+    }
+
     public Tokenizer tokenizer() {
         return tokenizer;
     }
@@ -182,6 +197,9 @@ public final class LocalGenerator implements AutoCloseable {
      */
     public Generation generate(GenerationRequest request, Context context, Listener listener) {
         requireRoom(request.prompt().length, request.contextShift() ? 0 : request.maxTokens());
+        if (source != null && context.spans().isEmpty()) {
+            context.resume(source, request.prompt(), listener::wantsMore);
+        }
         return new Generating(request, context, listener).run();
     }
 
@@ -428,6 +446,18 @@ public final class LocalGenerator implements AutoCloseable {
             sequences.clear();
             stages.forEach(stage -> sequences.add(stage.openSequence()));
             heldCount = 0;
+        }
+
+        private void resume(PromptSource from, int[] prompt, BooleanSupplier goesOn) {
+            int same = Arrays.mismatch(held, 0, heldCount, prompt, 0, prompt.length);
+            SequenceMemory memory = from.beginning(prompt, resumePoint(same < 0 ? prompt.length : same), goesOn);
+            if (memory != null) {
+                close();
+                sequences.set(0, memory);
+                held = prompt.clone();
+                heldCount = memory.length();
+                plan.hold(boxed(memory.snapshots()));
+            }
         }
 
         /** Positions that have passed the stages, those that were read again included. */

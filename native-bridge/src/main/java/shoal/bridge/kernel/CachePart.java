@@ -81,7 +81,7 @@ public record CachePart(int layer, Kind kind, int heads, int size, int ratio, in
     }
 
     /** Its share of {@link CacheShape#snapshotBytes}. A window need not begin with a page, so it may touch one more. */
-    long snapshotBytes(CacheType type) {
+    public long snapshotBytes(CacheType type) {
         return switch (pool()) {
             case PAGES -> 0;
             case WINDOW -> (Math.ceilDiv(window - 1, PAGE) + 1) * blockBytes(type);

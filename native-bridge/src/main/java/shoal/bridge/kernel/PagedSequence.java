@@ -266,6 +266,16 @@ public abstract class PagedSequence<B> implements SequenceMemory {
         }
     }
 
+    /** Copies one part's pages of positions first..end-1. A batch that is paused has finished those of the layers that it has passed. */
+    public void copyPartTo(int part, int first, int end, MemorySegment to) {
+        synchronized (lock) {
+            requireOpen();
+            Bounds.requireRange("positions to copy", end, first, length);
+            pages.copy(part, first, end, to, false);
+        }
+        shape.part(part).clearUnused(to, first, end, shape.type());
+    }
+
     private void copyPages(KeyValuePages others, boolean inwards) {
         for (int i = 0; i < shape.parts().size(); i++) {
             if (shape.part(i).pool() == CachePart.Pool.PAGES) {

@@ -27,6 +27,7 @@ import shoal.verticles.cli.model.InspectCommand;
 import shoal.verticles.cli.model.LogitsCommand;
 import shoal.verticles.cli.model.MakeModelCommand;
 import shoal.verticles.cli.model.PerplexityCommand;
+import shoal.verticles.cli.model.PrefixCommand;
 import shoal.verticles.cli.model.QuantizeCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
@@ -68,6 +69,7 @@ final class ShoalCommand implements Runnable {
             entry("tracker", TrackerCommand.class),
             entry("generate", GenerateCommand.class),
             entry("chat", ChatCommand.class),
+            entry("prefix", PrefixCommand.class),
             entry("apply-template", ApplyTemplateCommand.class),
             entry("split", SplitCommand.class),
             entry("tokenize", TokenizeCommand.class),

@@ -35,6 +35,8 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
+import shoal.verticles.prefix.PrefillVerticle;
+import shoal.verticles.prefix.PrefixVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
 import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -91,7 +93,9 @@ record RoleVerticles(
             all.add(new PushVerticle(quic, files, bus, profile));
         }
         all.addAll(fetching());
+        all.add(new PrefillVerticle(quic, bus, profile, stages == null ? null : stages.order()));
         if (stages != null) {
+            all.add(new PrefixVerticle(computing, bus, profile, files));
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files));
             all.add(new ProjectorVerticle(computing, bus, profile, files));

@@ -166,12 +166,22 @@ final class Fetch implements Sources.Listener {
     }
 
     void addSourcesOf(TorrentLink link) {
+        if (isLoan()) {
+            return;
+        }
         link.peers().forEach(sources::addStranger);
         link.webSeeds().forEach(this::addWebSeed);
     }
 
     private void addWebSeed(URI address) {
-        sources.add(new WebServer(settings.web, address, wanted.isUnnamed() ? null : wanted.name()));
+        if (!isLoan()) {
+            sources.add(new WebServer(settings.web, address, wanted.isUnnamed() ? null : wanted.name()));
+        }
+    }
+
+    /** Nobody but the lender may learn the hash of a loan. */
+    private boolean isLoan() {
+        return StoredFile.isLoan(wanted.name());
     }
 
     /** @param partial what an earlier fetch has left of the file */
@@ -181,7 +191,9 @@ final class Fetch implements Sources.Listener {
         }
         startNanos = MachineDriver.nowNanos(); // the store may have been busy until now
         wanted.hints().forEach(sources::add);
-        origins.forEach(sources::add);
+        if (!isLoan()) {
+            origins.forEach(sources::add);
+        }
         wanted.strangers().forEach(sources::addStranger);
         beat = vertx.setPeriodic(BEAT_MILLIS, _ -> beat());
         settings.webSeeds.forEach(this::addWebSeed);
@@ -294,7 +306,7 @@ final class Fetch implements Sources.Listener {
     /** Asks the DHT who has it. Nobody answers there in a process without one: who knows no source then never will. */
     private void look() {
         lookedNanos = MachineDriver.nowNanos();
-        if (looking) {
+        if (looking || isLoan()) {
             return;
         }
         looking = true;
@@ -598,7 +610,7 @@ final class Fetch implements Sources.Listener {
                 settings.download.withGiveUpNanos(settings.stallSeconds * 1000L * MILLI),
                 settings.limit,
                 new Pieces());
-        if (!(part() instanceof Local.Part.Metadata)) {
+        if (!(part() instanceof Local.Part.Metadata) && !isLoan()) {
             foreign = new ForeignPeers(vertx.getOrCreateContext(), transfer, sources, settings, begun.metainfo());
             bus.tell(Addresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
         }

@@ -87,6 +87,7 @@ final class Catalog {
         return seeded.values().stream()
                 .filter(Seeded::isWhole)
                 .flatMap(file -> file.names.stream())
+                .filter(name -> !StoredFile.isLoan(name.name()))
                 .sorted(Comparator.comparing(Metainfo::name));
     }
 
@@ -132,6 +133,9 @@ final class Catalog {
         }
         boolean first = !seeded.containsKey(file.piecesRoot());
         boolean isNew = take(file);
+        if (file.isLoan()) {
+            return;
+        }
         Metainfo named = file.metainfo();
         if (isNew) {
             tellSeeded(named);
@@ -174,8 +178,10 @@ final class Catalog {
     void forget(Hash256 root) {
         Seeded gone = seeded.remove(root);
         if (gone != null) {
-            bus.tell(Addresses.WITHDRAW, new Local.Withdraw(root));
-            gone.names.forEach(this::tellGone);
+            if (!gone.isLoan()) {
+                bus.tell(Addresses.WITHDRAW, new Local.Withdraw(root));
+                gone.names.forEach(this::tellGone);
+            }
             Set.copyOf(gone.followers).forEach(Session::leave);
         }
     }

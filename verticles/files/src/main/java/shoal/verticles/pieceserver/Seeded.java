@@ -16,6 +16,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.FirstCopies;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.store.StoredFile;
 
 /** A file that is handed out, as far as it is here and under all its names, and who wants to be told of more of it. On the verticle's context. */
 final class Seeded {
@@ -33,6 +34,10 @@ final class Seeded {
 
     Seeded(Metainfo metainfo) {
         this.metainfo = metainfo;
+    }
+
+    boolean isLoan() {
+        return StoredFile.isLoan(metainfo.name());
     }
 
     boolean isWhole() {

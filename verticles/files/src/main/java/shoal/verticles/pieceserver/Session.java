@@ -16,6 +16,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -64,8 +65,11 @@ final class Session {
             switch (frame) {
                 case Frame.ListFiles _ -> answer(() -> Future.<Frame>succeededFuture(catalog.fileList()));
                 case Frame.RequestMetadata(Hash256 hash) ->
-                    answer(() -> catalog.metadata(hash).<Frame>map(found -> found == null ? notHere(hash) : found));
+                    answer(() -> catalog.metadata(hash)
+                            .<Frame>map(found -> found == null || isHidden(hash) ? notHere(hash) : found));
                 case Frame.Follow(Hash256 root) -> answer(() -> find(root).<Frame>map(file -> follow(root, file)));
+                case Frame.RequestPiece request
+                when isHidden(request.piecesRoot()) -> refuse(request, ErrorCode.NOT_FOUND);
                 case Frame.RequestPiece request -> requested.accept(this, request);
                 case Frame.CancelRequest cancel -> withdrawn.accept(this, cancel);
                 case Frame.Have have -> told.accept(this, have);
@@ -76,6 +80,14 @@ final class Session {
                 }
             }
         });
+    }
+
+    /** A loan reveals a prompt. Its hash is a secret, and even with that a peer must be one that may compute. */
+    private boolean isHidden(Hash256 hash) {
+        Seeded file = catalog.known(hash);
+        return file != null
+                && file.isLoan()
+                && !(stream.peer().isTrusted() && stream.peer().right().includes(Right.COMPUTE));
     }
 
     /** Gives the stream up. */
@@ -100,7 +112,7 @@ final class Session {
     }
 
     private Frame follow(Hash256 root, @Nullable Seeded file) {
-        if (file == null || !file.metainfo.piecesRoot().equals(root)) {
+        if (file == null || !file.metainfo.piecesRoot().equals(root) || isHidden(root)) {
             return notHere(root);
         }
         follows = file;

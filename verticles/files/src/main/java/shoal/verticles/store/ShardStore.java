@@ -159,9 +159,13 @@ public final class ShardStore implements AutoCloseable {
         return shards;
     }
 
-    /** All files, whole and partial; one that has several names under each of them. */
+    /** All files but loans, whole and partial; one that has several names under each of them. */
     public synchronized List<StoredFile> list() {
-        return names.values().stream().distinct().map(this::view).toList();
+        return names.values().stream()
+                .filter(named -> !StoredFile.isLoan(named.name()))
+                .distinct()
+                .map(this::view)
+                .toList();
     }
 
     private StoredFile view(Metainfo named) {
@@ -750,6 +754,11 @@ public final class ShardStore implements AutoCloseable {
         }
         for (StoreEntry partial : partials.recover(entries::containsKey)) {
             put(partial);
+        }
+        for (StoreEntry entry : List.copyOf(entries.values())) {
+            if (StoredFile.isLoan(entry.metainfo.name())) {
+                remove(entry.root());
+            }
         }
     }
 }

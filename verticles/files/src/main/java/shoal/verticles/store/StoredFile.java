@@ -17,6 +17,20 @@ import shoal.codec.swarm.Bitfield;
  * @param verified pieces whose hash was right when they were written or read
  */
 public record StoredFile(Path path, Metainfo metainfo, Bitfield verified) {
+    /**
+     * Ends the name of a file that one node lends to another. Such a file is never listed or announced, is fetched only from its lender,
+     * and does not outlive the process.
+     */
+    public static final String LOAN = ".shoal-loan";
+
+    public static boolean isLoan(String name) {
+        return name.endsWith(LOAN);
+    }
+
+    public boolean isLoan() {
+        return isLoan(metainfo.name());
+    }
+
     /** A provisional file is never whole: it has to be confirmed first. */
     public boolean isWhole() {
         return verified.isFull() && !metainfo.isProvisional();

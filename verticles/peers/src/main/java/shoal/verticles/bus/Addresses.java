@@ -1,6 +1,8 @@
 package shoal.verticles.bus;
 
 import java.util.List;
+import shoal.bridge.prefix.StageSessions;
+import shoal.bridge.prefix.WholeModel;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -172,6 +174,12 @@ public final class Addresses {
 
     /** Published when this node is told to load layers. */
     public static final Topic<Command.LoadShard> LOADING = new Topic<>("local.loading");
+
+    /** The inference stage answers, if that is the pipeline's coordinator. */
+    public static final Ask<Local.StageOfPipeline, StageSessions> STAGE_SESSIONS = new Ask<>("local.stage-sessions");
+
+    /** The inference stage answers, if all layers of the model with this root are open. */
+    public static final Ask<Hash256, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");
 
     private Addresses() {}
 

@@ -258,6 +258,9 @@ public sealed interface Local {
 
     record AskLoaded() implements Local {}
 
+    /** A place in a pipeline, and who claims to be its coordinator. */
+    record StageOfPipeline(long pipeline, int stage, NodeId coordinator) implements Local {}
+
     /** The shards whose stages are open. */
     record Loaded(List<LoadedShard> shards) implements Local {}
 

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -42,6 +43,8 @@ public record Profile(
         Api api,
         Relay relay,
         Wake wake,
+        Prefix prefix,
+        Prefill prefill,
         Log log) {
 
     public record Quic(String host, int port, List<String> advertise) {
@@ -81,6 +84,13 @@ public record Profile(
             long quotaBytes,
             List<String> lookIn,
             boolean otherPrograms) {
+        /** The store of commands that are given none: SHOAL_STORE, or models_cache. */
+        public static Path defaultRoot(Map<String, String> environment) {
+            String named = environment.getOrDefault("SHOAL_STORE", "").strip();
+            return Path.of(
+                    named.isEmpty() ? "models_cache" : Home.of(environment).expand(named));
+        }
+
         public Path directoryPath() {
             return Path.of(directory);
         }
@@ -325,6 +335,11 @@ public record Profile(
     }
 
     public record Wake(boolean enabled) {}
+
+    public record Prefix(
+            long quotaBytes, int minTokens, @Nullable String madeDirectory) {}
+
+    public record Prefill(boolean serve) {}
 
     public record Relay(
             List<String> use,

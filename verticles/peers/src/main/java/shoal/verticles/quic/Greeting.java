@@ -253,6 +253,8 @@ final class Greeting {
             return Introduction.NONE;
         }
         var features = new ArrayList<>(Feature.of(endpoint.takenKinds()));
+        features.add(
+                Feature.PREFIXES.text()); // Connections are made before the verticles that take these streams start.
         if (guest) {
             features.add(Feature.GUEST.text());
         }

@@ -458,6 +458,11 @@ final class Generations implements Served.Wires {
     }
 
     @Override
+    public KeptPrefixes prefixes(long pipeline, Model model, Scheduler scheduler, Consumer<Scheduler.Input> feed) {
+        return new KeptPrefixes(endpoint, profile, pipeline, model.manifest().modelRoot(), scheduler, feed);
+    }
+
+    @Override
     public Contact self() {
         return endpoint.contact();
     }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,7 @@ final class Served {
     private final MachineDriver<Input, Effect> driver;
     private final Map<Long, Running> running = new HashMap<>();
     private final Troubled troubled;
+    private final KeptPrefixes prefixes;
     private final @Nullable Embeddings embeddings;
     private final PagingStages paging;
     private Map<NodeId, FrameStream> ways = Map.of();
@@ -83,6 +85,9 @@ final class Served {
         Future<FrameStream> wayTo(Pipeline.Hop hop);
 
         Future<Result.TaskAccepted> ask(Pipeline.Hop hop, Command.ExecuteTask task);
+
+        /** What stands between a model's requests and its scheduler. */
+        KeptPrefixes prefixes(long pipeline, Model model, Scheduler scheduler, Consumer<Input> feed);
 
         /** This process, where sampled tokens go. */
         Contact self();
@@ -148,6 +153,7 @@ final class Served {
             scheduler.withDraftModel();
         }
         driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut);
+        prefixes = wires.prefixes(number, model, scheduler, driver::feed);
         Embedder embedder = model.embedder();
         embeddings =
                 embedder == null ? null : new Embeddings(vertx, queue(embedder.pooling(), settings), this::sendWork);
@@ -229,10 +235,11 @@ final class Served {
 
     void submit(Scheduler.Request request, Generations.Listener listener) {
         running.put(request.session(), new Running(listener, pipeline));
-        driver.feed(new Input.Submit(request));
+        prefixes.submit(request);
     }
 
     void cancel(long session) {
+        prefixes.release(session);
         driver.feed(new Input.Cancel(session));
     }
 
@@ -351,6 +358,7 @@ final class Served {
             running.values().forEach(generation -> generation.exact = false);
         }
         roundedAfter = rounded;
+        prefixes.placed(now, orders, rounded);
         int pages = Integer.MAX_VALUE;
         for (Result.TaskAccepted stage : accepted) {
             pages = Math.min(pages, stage.pages());
@@ -540,6 +548,7 @@ final class Served {
                 }
             }
             case Effect.Emit emit -> {
+                prefixes.read(emit.session());
                 Running generation = running.get(emit.session());
                 if (generation != null) {
                     generation.listener.state(emit.state());
@@ -550,6 +559,7 @@ final class Served {
             }
             case Effect.Finish(long session, Frame.StopReason reason) -> {
                 wires.ended(this, session);
+                prefixes.read(session);
                 Running generation = running.remove(session);
                 if (generation != null) {
                     generation.listener.finished(reason);
@@ -557,6 +567,7 @@ final class Served {
             }
             case Effect.Fail(long session, ErrorCode code, String message) -> {
                 wires.ended(this, session);
+                prefixes.failed(session);
                 Running generation = running.remove(session);
                 if (generation != null) {
                     generation.listener.failed(code, message);

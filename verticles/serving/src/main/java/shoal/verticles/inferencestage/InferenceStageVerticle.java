@@ -118,6 +118,14 @@ public final class InferenceStageVerticle extends VerticleBase {
                         .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
         bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
         bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);
+        var sharing = new StageSharing(compute, host);
+        bus.answerLocally(Addresses.WHOLE_MODEL, model -> Future.succeededFuture(sharing.whole(model)));
+        bus.answerLocally(Addresses.STAGE_SESSIONS, wish -> {
+            Member member = members.get(new Key(wish.pipeline(), wish.stage()));
+            return member == null || !member.task().coordinator().id().equals(wish.coordinator())
+                    ? Future.failedFuture("this node is not that stage of the asker's pipeline")
+                    : Future.succeededFuture(sharing.sessions(member.stage()));
+        });
         var standBy = new StandBy(endpoint, host, compute);
         bus.answerLocally(Addresses.STAND_BY, standBy::ready);
         bus.answerLocally(Addresses.TRACE, wish -> {

@@ -15,6 +15,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.generate.Snapshots;
+import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.Batch;
@@ -66,6 +67,7 @@ final class PipelineStage implements AutoCloseable {
     private final LongConsumer tokenNanos;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private @Nullable StagePaging paging;
+    private boolean closed;
     private float[] logits = new float[0];
     private ActivationType loggedType = ActivationType.F32;
 
@@ -311,6 +313,29 @@ final class PipelineStage implements AutoCloseable {
             sequences.put(slice.session(), memory);
             ledger.takenUp(slice.session(), slice.firstPosition());
         }
+    }
+
+    /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
+    @Nullable SequenceMemory forkAtPage(long session, int most) {
+        SequenceMemory memory = sequences.get(session);
+        if (memory == null || !waiting.isEmpty()) {
+            return null;
+        }
+        int length = memory.resumePoint(Math.min(most, ledger.length(session)));
+        while (length % CacheShape.PAGE_POSITIONS != 0) {
+            length = memory.resumePoint(length - length % CacheShape.PAGE_POSITIONS);
+        }
+        return length == 0 ? null : memory.fork(length);
+    }
+
+    /** Holds a restored prefix as a session that others fork, until it is released. */
+    void adopt(long session, SequenceMemory memory) {
+        if (closed || sequences.size() >= MAX_SEQUENCES || sequences.containsKey(session)) {
+            memory.close();
+            throw new IllegalStateException("layers " + stage.range() + " take no further sequence");
+        }
+        sequences.put(session, memory);
+        ledger.restored(session, memory.length());
     }
 
     /** Another node stands by for this stage, and has nothing of it. */
@@ -574,6 +599,7 @@ final class PipelineStage implements AutoCloseable {
 
     @Override
     public void close() {
+        closed = true;
         embedding.close();
         waiting.clear();
         List.copyOf(sequences.keySet()).forEach(this::close);

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -33,6 +34,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.gguf.ShardKeys;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -138,7 +140,7 @@ public final class StageHost implements AutoCloseable {
         kernelsName = opened.provider();
         LOG.info("kernels: {} ({})", kernelsName, opened.why());
         speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
-        order = kernels.keepsSumOrder() ? SUM_ORDER : kernels.name();
+        order = orderOf(kernels);
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
         leastContext = compute.contextLength() == 0 ? ContextMemory.LEAST_CONTEXT : maxContext;
         cacheType = CacheType.of(compute.cache());
@@ -210,8 +212,35 @@ public final class StageHost implements AutoCloseable {
     }
 
     /** Nodes that name the same order of sums compute the same bits. */
-    String order() {
+    public String order() {
         return order;
+    }
+
+    /** The same for kernels outside a node. */
+    public static String orderOf(Kernels kernels) {
+        return kernels.keepsSumOrder() ? SUM_ORDER : kernels.name();
+    }
+
+    boolean isOpen(Stage stage) {
+        return open.stream().anyMatch(known -> known.stage() == stage);
+    }
+
+    /** Open stages that follow each other from a model's first layer to its last; empty if some are missing. */
+    List<Stage> allLayersOf(Hash256 model) {
+        List<Stage> own = open.stream()
+                .filter(known -> known.shard().piecesRoot().equals(model)
+                        || model.toHex().equals(known.file().header().text(ShardKeys.MODEL_ROOT)))
+                .map(Open::stage)
+                .sorted(Comparator.comparing((Stage stage) -> stage.range().first())
+                        .thenComparing(stage -> -stage.range().count()))
+                .toList();
+        var chain = new ArrayList<Stage>();
+        for (Stage stage : own) {
+            if (chain.isEmpty() ? stage.isFirst() : chain.getLast().range().isFollowedBy(stage.range())) {
+                chain.add(stage);
+            }
+        }
+        return !chain.isEmpty() && chain.getLast().isLast() ? chain : List.of();
     }
 
     /** Stages get equal shares of what the weights leave, and one whole context at least. */

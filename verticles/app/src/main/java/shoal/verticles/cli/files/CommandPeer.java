@@ -85,8 +85,13 @@ public final class CommandPeer implements AutoCloseable {
 
     /** A new directory for a store that goes when the process ends, by a signal too. */
     static Path passingDirectory(String prefix) throws IOException {
+        return passingDirectory(Path.of(System.getProperty("java.io.tmpdir")), prefix);
+    }
+
+    /** The same below a directory. */
+    public static Path passingDirectory(Path parent, String prefix) throws IOException {
         return LibraryLoading.toItsEnd(() -> {
-            Path directory = Files.createTempDirectory(prefix);
+            Path directory = Files.createTempDirectory(parent, prefix);
             PASSING.add(directory);
             LibraryLoading.atTheEnd(() -> delete(directory));
             return directory;
@@ -94,6 +99,9 @@ public final class CommandPeer implements AutoCloseable {
     }
 
     public static void delete(Path directory) {
+        if (!Files.exists(directory)) {
+            return;
+        }
         try (Stream<Path> all = Files.walk(directory)) {
             for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(path);

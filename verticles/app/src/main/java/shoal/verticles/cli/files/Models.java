@@ -64,6 +64,15 @@ public final class Models {
         }
     }
 
+    /** Fetches the one file of a link, which need not be a model, unless this machine has it. */
+    public static Path fetchFile(String link, LinkOptions options, Path store) throws IOException {
+        try (var display = new Display()) {
+            return new MagnetModel(Links.read(link), System.getenv(), options.access(), display.bar)
+                    .find(store, false)
+                    .path();
+        }
+    }
+
     /** For commands that take any file: the path itself, or else the files of the model that 'shoal ls --all' shows under this name. */
     static List<Path> files(List<Path> typed) throws IOException {
         var files = new ArrayList<Path>();

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.config.Home;
+import shoal.verticles.config.Profile;
 import shoal.verticles.store.StoreCatalog;
 
 /** The files of the default store and of the stores directly below it, as commands that take a model see them. */
@@ -15,9 +15,7 @@ record StoredModels(Path root) {
     static final String VARIABLE = "SHOAL_STORE";
 
     static StoredModels of(Map<String, String> environment) {
-        String named = environment.getOrDefault(VARIABLE, "").strip();
-        return new StoredModels(
-                Path.of(named.isEmpty() ? "models_cache" : Home.of(environment).expand(named)));
+        return new StoredModels(Profile.Store.defaultRoot(environment));
     }
 
     List<StoreCatalog.Item> items() throws IOException {

@@ -122,6 +122,10 @@ public final class ChatCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private LinkOptions linkOptions;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private PrefixOptions prefixOptions;
+
     @Option(
             names = "--picture-tokens",
             paramLabel = "N",
@@ -140,11 +144,13 @@ public final class ChatCommand implements Callable<Integer> {
             throw new IllegalArgumentException("--tokens is " + tokens + ", allowed are 1 or more");
         }
         Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
+        prefixOptions.check();
         Sampling asked = samplingOptions.sampling(json);
         String source = template == null ? null : TextFile.read(template);
         try (FoundModel model = Models.find(named.model(), linkOptions);
                 var display = new ArrivalDisplay(model);
                 LocalModel local = computeOptions.open(model, (_, _) -> tokens);
+                var _ = prefixOptions.attach(local, model, null);
                 Drafter drafter = draftOptions.open(
                         local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
@@ -414,6 +420,7 @@ public final class ChatCommand implements Callable<Integer> {
                 Map<String, Object> reply = new LinkedHashMap<>(messages.getLast());
                 reply.put("prompt_tokens", generation.promptTokens().size());
                 reply.put("tokens", generation.tokens().size());
+                prefixOptions.tell(reply);
                 reply.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
                 if (sampling.logprobs() > 0) {
                     reply.put("logprobs", logprobs);

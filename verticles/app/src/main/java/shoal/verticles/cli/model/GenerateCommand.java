@@ -50,7 +50,8 @@ import tools.jackson.databind.json.JsonMapper;
         mixinStandardHelpOptions = true)
 public final class GenerateCommand implements Callable<Integer> {
     /** The fields with options for a model in this process. */
-    private static final Set<String> LOCAL_OPTIONS = Set.of("draftOptions", "computeOptions", "linkOptions");
+    private static final Set<String> LOCAL_OPTIONS =
+            Set.of("draftOptions", "computeOptions", "linkOptions", "prefixOptions");
 
     @Spec
     @SuppressWarnings("NullAway.Init")
@@ -116,6 +117,10 @@ public final class GenerateCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private LinkOptions linkOptions;
 
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private PrefixOptions prefixOptions;
+
     @Option(
             names = "--secret-file",
             paramLabel = "FILE",
@@ -136,7 +141,10 @@ public final class GenerateCommand implements Callable<Integer> {
             end(out, there(where.at, out, sampling));
             return CommandLine.ExitCode.OK;
         }
-        requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
+        prefixOptions.check();
+        if (!prefixOptions.asksPeer()) {
+            requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
+        }
         try (FoundModel model = Models.find(Objects.requireNonNull(where.model), linkOptions);
                 var display = new ArrivalDisplay(model)) {
             end(out, here(model, display, out, sampling));
@@ -175,6 +183,7 @@ public final class GenerateCommand implements Callable<Integer> {
     private Map<String, Object> here(FoundModel model, ArrivalDisplay display, PrintStream out, Sampling asked)
             throws IOException {
         try (LocalModel local = computeOptions.open(model, this::positions);
+                var _ = prefixOptions.attach(local, model, secretFile);
                 Drafter drafter = draftOptions.open(
                         local,
                         samplingOptions.withRecommended(asked, local.header()),
@@ -197,6 +206,7 @@ public final class GenerateCommand implements Callable<Integer> {
             show(out, generation.text().substring(shown.length()));
             var result = result(generation.promptTokens(), generation.tokens(), generation.text());
             result.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
+            prefixOptions.tell(result);
             if (drafter != null || generation.drafted() > 0) {
                 result.put("drafted", generation.drafted());
                 result.put("accepted", generation.accepted());

@@ -30,6 +30,7 @@ import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
+import shoal.verticles.inferencestage.StageHost;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
 public final class LocalModel implements AutoCloseable {
@@ -161,6 +162,11 @@ public final class LocalModel implements AutoCloseable {
     /** The model's metadata. */
     public Gguf header() {
         return file.header();
+    }
+
+    /** Names how its kernels add numbers. */
+    String order() {
+        return StageHost.orderOf(kernels);
     }
 
     public LocalGenerator generator() {

@@ -1,0 +1,69 @@
+package shoal.codec.prefix;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.metainfo.Pieces;
+
+/** Fields that the header and the messages share. */
+final class Fields {
+    static final int MAX_TEXT_BYTES = 512;
+
+    private Fields() {}
+
+    static <T> void putList(ByteWriter out, List<T> items, Consumer<T> put) {
+        out.putVarint(items.size());
+        items.forEach(put);
+    }
+
+    static <T> List<T> readList(ByteCursor in, String field, int most, Supplier<T> read) {
+        return Stream.generate(read).limit(in.readCount(field, most, 1)).toList();
+    }
+
+    static int readNumber(ByteCursor in, String field) {
+        return (int) in.readVarint(field, 0, Integer.MAX_VALUE);
+    }
+
+    static long readSize(ByteCursor in, String field) {
+        return in.readVarint(field, 0, Pieces.MAX_LENGTH);
+    }
+
+    static void putNumbers(ByteWriter out, List<Integer> numbers) {
+        putList(out, numbers, number -> out.putVarint(number));
+    }
+
+    static List<Integer> readNumbers(ByteCursor in, String field, int most) {
+        return readList(in, field, most, () -> readNumber(in, field));
+    }
+
+    static ByteWriter putLayers(ByteWriter out, LayerRange layers) {
+        return out.putVarint(layers.first()).putVarint(layers.last());
+    }
+
+    static LayerRange readLayers(ByteCursor in) {
+        return new LayerRange(readNumber(in, "first layer"), readNumber(in, "last layer"));
+    }
+
+    static String readText(ByteCursor in, String field) {
+        return in.readText(field, MAX_TEXT_BYTES);
+    }
+
+    /** Reads all of the bytes. A record that refuses its fields is the sender's fault, so that is malformed too. */
+    static <T> T readWhole(ByteBuffer bytes, String what, Function<ByteCursor, T> read) {
+        var in = new ByteCursor(bytes);
+        try {
+            T value = read.apply(in);
+            in.expectEnd(what);
+            return value;
+        } catch (IllegalArgumentException refused) {
+            throw new MalformedException(what + ": " + refused.getMessage(), refused);
+        }
+    }
+}

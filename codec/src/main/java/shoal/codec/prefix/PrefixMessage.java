@@ -1,0 +1,155 @@
+package shoal.codec.prefix;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+
+/** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
+public sealed interface PrefixMessage {
+    int MAX_COVERAGES = 512;
+    int MAX_LOANS = 256;
+
+    /** A prompt as one pipeline computes it. The node adds its own cache type. */
+    record Subject(Hash256 model, String order, PageHashes pages) {
+        public Subject {
+            Bounds.requireText("order", order, Fields.MAX_TEXT_BYTES);
+            Bounds.requireRange("positions", pages.positions(), 1, PageHashes.MAX_POSITIONS);
+        }
+
+        public Subject upTo(int positions) {
+            return new Subject(model, order, pages.upTo(positions));
+        }
+
+        public StateKind kind(String cache) {
+            return new StateKind(model, order, cache);
+        }
+    }
+
+    /** One sequence in one stage of the sender's pipeline. */
+    record Place(long pipeline, int stage, long session) {}
+
+    /** A file that a node hands out for a while to whoever knows its pieces root. */
+    record Loan(NodeId lender, Hash256 piecesRoot, long size, List<Endpoint> addresses) {
+        /** The same loan under the id that its lender has proven. */
+        public Loan from(NodeId proven) {
+            return new Loan(proven, piecesRoot, size, addresses);
+        }
+    }
+
+    /** Is answered by {@link Found}. */
+    record Find(Subject subject) implements PrefixMessage {}
+
+    record Found(String cache, List<Coverage> coverages) implements PrefixMessage {}
+
+    /** Asks for a file with these layers of all the subject's pages. It is answered by {@link Lent}. */
+    record Lend(Subject subject, LayerRange layers) implements PrefixMessage {}
+
+    record Lent(Loan loan) implements PrefixMessage {}
+
+    /** The node fetches the loans, and opens a sequence with all the subject's pages. It is answered by {@link Done}. */
+    record Restore(Subject subject, Place place, List<Loan> loans) implements PrefixMessage {}
+
+    /** The node writes the subject's pages of a sequence to its disk if that is worth it. It is answered by {@link Done}. */
+    record Keep(Subject subject, Place place) implements PrefixMessage {}
+
+    record Done() implements PrefixMessage {}
+
+    /** The lender deletes a loan. It is answered by {@link Done}. */
+    record Return(Hash256 piecesRoot) implements PrefixMessage {}
+
+    default Frame.Prefix toFrame() {
+        var out = new ByteWriter();
+        switch (this) {
+            case Find find -> put(out.putByte(0), find.subject());
+            case Found found ->
+                Fields.putList(
+                        out.putByte(1).putText(found.cache()),
+                        found.coverages(),
+                        each -> Fields.putNumbers(
+                                Fields.putLayers(out, each.layers()).putVarint(each.positions()), each.snapshots()));
+            case Lend lend -> Fields.putLayers(put(out.putByte(2), lend.subject()), lend.layers());
+            case Lent lent -> put(out.putByte(3), lent.loan());
+            case Restore restore ->
+                Fields.putList(
+                        put(put(out.putByte(4), restore.subject()), restore.place()),
+                        restore.loans(),
+                        loan -> put(out, loan));
+            case Keep keep -> put(put(out.putByte(5), keep.subject()), keep.place());
+            case Done _ -> out.putByte(6);
+            case Return back -> out.putByte(7).putHash(back.piecesRoot());
+        }
+        return new Frame.Prefix(out.asBuffer());
+    }
+
+    /** @throws MalformedException if the frame holds no such message */
+    static PrefixMessage of(Frame frame) {
+        if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
+            throw new MalformedException(frame.type() + " is no message about prefixes");
+        }
+        return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
+                in.readVarint("message", 0, 7)) {
+            case 0 -> new Find(subject(in));
+            case 1 ->
+                new Found(
+                        Fields.readText(in, "cache type"),
+                        Fields.readList(
+                                in,
+                                "files",
+                                MAX_COVERAGES,
+                                () -> new Coverage(
+                                        Fields.readLayers(in),
+                                        Fields.readNumber(in, "positions"),
+                                        Fields.readNumbers(in, "snapshots", PrefixHeader.MAX_SNAPSHOTS))));
+            case 2 -> new Lend(subject(in), Fields.readLayers(in));
+            case 3 -> new Lent(loan(in));
+            case 4 -> new Restore(subject(in), place(in), Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
+            case 5 -> new Keep(subject(in), place(in));
+            case 6 -> new Done();
+            default -> new Return(in.readHash("pieces root"));
+        });
+    }
+
+    private static ByteWriter put(ByteWriter out, Subject subject) {
+        subject.pages().write(out.putHash(subject.model()).putText(subject.order()));
+        return out;
+    }
+
+    private static Subject subject(ByteCursor in) {
+        return new Subject(in.readHash("model"), Fields.readText(in, "order"), PageHashes.read(in));
+    }
+
+    private static ByteWriter put(ByteWriter out, Place place) {
+        return out.putLong(place.pipeline()).putVarint(place.stage()).putLong(place.session());
+    }
+
+    private static Place place(ByteCursor in) {
+        return new Place(in.readLong("pipeline"), Fields.readNumber(in, "stage"), in.readLong("session"));
+    }
+
+    private static void put(ByteWriter out, Loan loan) {
+        out.putHash(loan.lender().hash()).putHash(loan.piecesRoot()).putVarint(loan.size());
+        Fields.putList(
+                out, loan.addresses(), address -> out.putText(address.host()).putVarint(address.port()));
+    }
+
+    private static Loan loan(ByteCursor in) {
+        return new Loan(
+                new NodeId(in.readHash("lender")),
+                in.readHash("pieces root"),
+                Fields.readSize(in, "size"),
+                Fields.readList(
+                        in,
+                        "addresses",
+                        Contact.MAX_ENDPOINTS,
+                        () -> new Endpoint(Fields.readText(in, "host"), Fields.readNumber(in, "port"))));
+    }
+}

@@ -1,0 +1,5 @@
+/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/PREFIXES.md). */
+@NullMarked
+package shoal.codec.prefix;
+
+import org.jspecify.annotations.NullMarked;

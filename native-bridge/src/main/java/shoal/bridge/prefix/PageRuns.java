@@ -1,0 +1,53 @@
+package shoal.bridge.prefix;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.util.stream.IntStream;
+import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.KeyValuePages;
+
+/** One buffer through which a sequence's pages pass, a few at a time. */
+final class PageRuns {
+    /** Copying so much holds up a stage for about a millisecond. */
+    static final long RUN_BYTES = 4 << 20;
+
+    private final CacheShape shape;
+    private final int positions;
+    private final MemorySegment buffer;
+
+    PageRuns(CacheShape shape, Arena arena) {
+        this(shape, CacheShape.PAGE_POSITIONS * Math.clamp(RUN_BYTES / Math.max(1, shape.pageBytes()), 1, 1024), arena);
+    }
+
+    PageRuns(CacheShape shape, int positions, Arena arena) {
+        this.shape = shape;
+        this.positions = positions;
+        buffer = arena.allocate(KeyValuePages.sealedBytes(shape, positions), 64);
+    }
+
+    int positions() {
+        return positions;
+    }
+
+    /** Room for the run that begins at a position; it is valid until the next call. */
+    KeyValuePages at(int first, int end) {
+        int count = Math.min(positions, end - first);
+        return KeyValuePages.in(buffer.asSlice(0, KeyValuePages.sealedBytes(shape, count)), shape, first, count);
+    }
+
+    static int[] pagedParts(CacheShape shape) {
+        return IntStream.range(0, shape.parts().size())
+                .filter(part -> shape.part(part).pool() == CachePart.Pool.PAGES)
+                .toArray();
+    }
+
+    /** One part's bytes within a snapshot. */
+    static MemorySegment snapshotOf(CacheShape shape, int part, MemorySegment snapshot) {
+        long offset = shape.parts().stream()
+                .limit(part)
+                .mapToLong(before -> before.snapshotBytes(shape.type()))
+                .sum();
+        return snapshot.asSlice(offset, shape.part(part).snapshotBytes(shape.type()));
+    }
+}

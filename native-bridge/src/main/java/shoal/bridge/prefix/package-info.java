@@ -1,0 +1,5 @@
+/** Moves what a model remembers of a prompt between sequences, prefix files and the blocks of a remote prefill. */
+@NullMarked
+package shoal.bridge.prefix;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,96 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.prefix.PrefixStates;
+import shoal.codec.base.Hash256;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.prefix.StateKind;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.config.Profile;
+import shoal.verticles.prefix.PrefixShelf;
+import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.FileWriter;
+
+/** The made prefixes of the default store, as commands see them. */
+final class MadePrefixes {
+    private final Path store = Profile.Store.defaultRoot(System.getenv());
+
+    Path store() {
+        return store;
+    }
+
+    Path directory() {
+        return store.resolve(PrefixShelf.MADE_DIRECTORY);
+    }
+
+    PrefixShelf shelf() {
+        return new PrefixShelf(directory(), null, 0, MadePrefixes::warn);
+    }
+
+    static void warn(String line) {
+        System.err.println("shoal: " + ErrorLine.printable(line));
+    }
+
+    /** What decides the bits that a model computes here. The model's file is hashed at the first call, unless that was done before. */
+    Supplier<StateKind> kind(LocalModel model, Path file) {
+        var known = new AtomicReference<@Nullable StateKind>();
+        return () -> Objects.requireNonNull(known.updateAndGet(kind -> kind != null
+                ? kind
+                : new StateKind(root(file), model.order(), PrefixStates.cacheName(cacheType(model)))));
+    }
+
+    static CacheType cacheType(LocalModel model) {
+        try (SequenceMemory empty = model.generator().onlyStage().openSequence()) {
+            return empty.shape().type();
+        }
+    }
+
+    /** A model in several files has a hash over all of them, by which no swarm knows it. */
+    private Hash256 root(Path model) {
+        try {
+            var roots = new ArrayList<Hash256>();
+            for (String part : SplitSet.fileNames(String.valueOf(model.getFileName()))) {
+                roots.add(piecesRoot(model.resolveSibling(part).toRealPath()));
+            }
+            return roots.size() == 1
+                    ? roots.getFirst()
+                    : Hash256.sha256(roots.stream().map(Hash256::toBytes).toArray(byte[][]::new));
+        } catch (IOException unreadable) {
+            throw new UncheckedIOException(unreadable.getMessage(), unreadable);
+        }
+    }
+
+    private Hash256 piecesRoot(Path file) throws IOException {
+        BasicFileAttributes look = Files.readAttributes(file, BasicFileAttributes.class);
+        String identity = file + " " + look.size() + " " + look.lastModifiedTime() + " " + look.fileKey();
+        Path note = directory()
+                .resolve("models")
+                .resolve(Hash256.sha256(identity.getBytes(StandardCharsets.UTF_8))
+                        .toHex());
+        if (Files.isRegularFile(note) && Files.size(note) == Hash256.SIZE_BYTES) {
+            return Hash256.of(Files.readAllBytes(note));
+        }
+        Hash256 root = new FileHasher(BlockHashers.best()).hash(file).piecesRoot();
+        try {
+            Files.createDirectories(note.getParent());
+            FileWriter.writeAtomically(note, ByteBuffer.wrap(root.toBytes()), false);
+        } catch (IOException unwritable) {
+            return root; // The next command hashes it again.
+        }
+        return root;
+    }
+}

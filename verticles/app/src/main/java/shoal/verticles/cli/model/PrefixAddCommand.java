@@ -1,0 +1,172 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import shoal.bridge.model.Stage;
+import shoal.bridge.prefix.DamagedPrefixException;
+import shoal.bridge.prefix.PrefixFile;
+import shoal.bridge.prefix.PrefixStates;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixHeader;
+import shoal.codec.prefix.StateKind;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.cli.files.FoundModel;
+import shoal.verticles.cli.files.LinkOptions;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.Links;
+import shoal.verticles.prefix.PrefixShelf;
+import shoal.verticles.store.FileWriter;
+
+/** Takes a prefix that somebody else has made, after checking it against the model. */
+@Command(name = "add", description = "Check a published prefix, and keep it.", mixinStandardHelpOptions = true)
+final class PrefixAddCommand implements Callable<Integer> {
+    private static final Duration PATIENCE = Duration.ofSeconds(20);
+
+    @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
+    @SuppressWarnings("NullAway.Init")
+    private String model;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "PREFIX",
+            description = "A file, a magnet link, a .torrent file, or with --from a name.")
+    @SuppressWarnings("NullAway.Init")
+    private String prefix;
+
+    @Option(names = "--from", paramLabel = "HOST:PORT", description = "A peer that seeds the prefix of that name.")
+    private @Nullable String from;
+
+    @Option(
+            names = "--check-pages",
+            defaultValue = "8",
+            paramLabel = "N",
+            description = "How many of its pages of 16 tokens are computed again (default: ${DEFAULT-VALUE}).")
+    private int checkPages;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private ComputeOptions computeOptions;
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private LinkOptions linkOptions;
+
+    @Override
+    public Integer call() throws IOException {
+        Bounds.requireRange("--check-pages", checkPages, 1, PageHashes.MAX_PAGES);
+        var found = new FoundModel(Models.resolve(model));
+        var made = new MadePrefixes();
+        Path passing = CommandPeer.passingDirectory(Files.createDirectories(made.directory()), ".add");
+        try {
+            Path file = bring(from == null ? prefix.strip() : linkAt(Endpoint.parse(from.strip())), passing);
+            PrefixHeader header = header(file);
+            try (LocalModel local = computeOptions.open(found, (_, _) -> header.positions())) {
+                Stage stage = local.generator().onlyStage();
+                requireFits(header, made.kind(local, found.path()).get(), stage);
+                int checked = PrefixStates.check(file, header, stage, checkPages, new SecureRandom());
+                Files.move(
+                        file,
+                        made.shelf().placeOfMade(header),
+                        StandardCopyOption.ATOMIC_MOVE,
+                        StandardCopyOption.REPLACE_EXISTING);
+                System.out.printf(
+                        Locale.ROOT,
+                        "%s: %,d tokens; %,d of %,d pages were computed again and agree%n",
+                        header.name(),
+                        header.positions(),
+                        checked,
+                        header.pages().hashes().size());
+            }
+        } catch (DamagedPrefixException damaged) {
+            throw new IOException(
+                    prefix + " is not added: " + damaged.reason() + ". Get it again, or make it here.", damaged);
+        } finally {
+            CommandPeer.delete(passing);
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    /** The hexadecimal digits of a name as it was typed. */
+    static String digits(String name) {
+        return name.strip().toLowerCase(Locale.ROOT).replaceFirst("\\" + PrefixShelf.MADE + "$", "");
+    }
+
+    private String linkAt(Endpoint peer) throws IOException {
+        try (var asker = new PeerAsker(null)) {
+            Frame answer = Blocking.await(asker.connect(peer)
+                    .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), PATIENCE)));
+            return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
+                    .stream()
+                            .filter(file -> file.name().equals(digits(prefix) + PrefixShelf.MADE))
+                            .map(file -> new MagnetLink(new InfoHash(file.infoHash()), file.name(), List.of(peer))
+                                    .toString())
+                            .findFirst()
+                            .orElseThrow(() -> new IOException(
+                                    peer + " seeds no prefix " + prefix + ". Its author runs: shoal seed FILE"));
+        }
+    }
+
+    /** The file is checked as a copy that nobody else can change. */
+    private Path bring(String source, Path passing) throws IOException {
+        Path file = Links.isMeant(source) ? Models.fetchFile(source, linkOptions, passing) : Home.path(source);
+        if (!Files.isRegularFile(file)) {
+            throw new IOException(
+                    source + " is no file. Name a prefix file or its link, or give a name with --from HOST:PORT.");
+        }
+        if (file.toRealPath().startsWith(passing.toRealPath())) {
+            return file;
+        }
+        FileWriter.requireSpace(passing, Files.size(file), source);
+        return Files.copy(file, passing.resolve("copy"));
+    }
+
+    private PrefixHeader header(Path file) throws IOException {
+        try (PrefixFile open = PrefixFile.open(file)) {
+            PrefixHeader header = open.header();
+            if (header.tokens().isEmpty()) {
+                throw new IOException(prefix
+                        + " was kept by a node and has no tokens to check it by. Write one with shoal prefix make.");
+            }
+            if (from != null && !header.name().equals(digits(prefix))) {
+                throw new IOException(from + " sent the prefix " + header.name() + " under the name " + prefix
+                        + ". Ask another peer.");
+            }
+            return header;
+        }
+    }
+
+    private void requireFits(PrefixHeader header, StateKind own, Stage stage) throws IOException {
+        StateKind its = header.kind();
+        if (!its.model().equals(own.model()) || !header.layers().equals(stage.range())) {
+            throw new IOException(
+                    prefix + " is of the model file " + its.model().toShortHex() + ", and " + model + " is "
+                            + own.model().toShortHex() + ". Use the same file, or make the prefix here.");
+        }
+        if (!its.equals(own)) {
+            throw new IOException(prefix + " was computed with a cache of " + its.cache() + " in the order '"
+                    + its.order() + "', and here it is " + own.cache() + " and '" + own.order()
+                    + "'. Pass --cache-type or --device, or make the prefix here.");
+        }
+    }
+}

@@ -1,0 +1,192 @@
+package shoal.verticles.cli.model;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import shoal.codec.prefix.PrefixHeader;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.prefix.PrefixShelf;
+import tools.jackson.databind.json.JsonMapper;
+
+/** {@code shoal prefix} itself: lists what it can do. */
+@Command(
+        name = "prefix",
+        description = "Keep what a model makes of a prompt's beginning, so that nobody has to read it again.",
+        subcommands = {PrefixMakeCommand.class, PrefixAddCommand.class, PrefixCommand.Ls.class, PrefixCommand.Rm.class},
+        mixinStandardHelpOptions = true)
+public final class PrefixCommand implements Runnable {
+    @Spec
+    @SuppressWarnings("NullAway.Init")
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new CommandLine.ParameterException(spec.commandLine(), "Say make, add, ls or rm.");
+    }
+
+    static Map<String, Object> fields(Path file, PrefixHeader header, long bytes) {
+        var fields = new LinkedHashMap<String, Object>();
+        fields.put("name", header.name());
+        fields.put("tokens", header.positions());
+        fields.put("layers", header.layers().toString());
+        fields.put("model", header.kind().model().toHex());
+        fields.put("order", header.kind().order());
+        fields.put("cache_type", header.kind().cache());
+        fields.put("bytes", bytes);
+        fields.put("file", file.toString());
+        return fields;
+    }
+
+    /** The made prefixes, and those that nodes have kept in a store or in the stores below it. */
+    static final class Stores {
+        /** {@code up} has its node's store two levels down. */
+        private static final int DEPTH = 3;
+
+        @Option(
+                names = "--store",
+                paramLabel = "DIR",
+                description = "Where to look; else SHOAL_STORE, or models_cache.")
+        private @Nullable Path named;
+
+        List<PrefixShelf.Entry> entries() throws IOException {
+            Path store = named == null ? new MadePrefixes().store() : named;
+            if (!Files.isDirectory(store)) {
+                if (named != null) {
+                    throw new IOException(store + " is no directory. Name a store with --store.");
+                }
+                return List.of();
+            }
+            Path made = store.resolve(PrefixShelf.MADE_DIRECTORY);
+            var entries = new ArrayList<>(new PrefixShelf(made, null, 0, MadePrefixes::warn).entries());
+            try (Stream<Path> below = Files.walk(store.toRealPath(), DEPTH)) {
+                for (Path kept : below.filter(path -> path.endsWith(PrefixShelf.KEPT_DIRECTORY))
+                        .sorted()
+                        .toList()) {
+                    new PrefixShelf(made, kept, 0, MadePrefixes::warn)
+                            .entries().stream().filter(entry -> !entry.isMade()).forEach(entries::add);
+                }
+            }
+            return entries;
+        }
+    }
+
+    @Command(
+            name = "ls",
+            description = "List made prefixes, and those that nodes have kept.",
+            mixinStandardHelpOptions = true)
+    static final class Ls implements Callable<Integer> {
+        private static final String ROW = "%-32s  %-4s  %9s  %-7s  %-8s  %-5s  %15s%n";
+
+        @Mixin
+        @SuppressWarnings("NullAway.Init")
+        private Stores stores;
+
+        @Option(names = "--json", description = "Print one JSON line for each file.")
+        private boolean json;
+
+        @Override
+        public Integer call() throws IOException {
+            List<PrefixShelf.Entry> entries = stores.entries();
+            if (!json) {
+                System.out.print(
+                        entries.isEmpty()
+                                ? "There are no prefixes. shoal prefix make writes one." + System.lineSeparator()
+                                : String.format(
+                                        Locale.ROOT,
+                                        ROW,
+                                        "name",
+                                        "how",
+                                        "tokens",
+                                        "layers",
+                                        "model",
+                                        "cache",
+                                        "bytes"));
+            }
+            for (PrefixShelf.Entry entry : entries) {
+                PrefixHeader header = entry.header();
+                if (json) {
+                    Map<String, Object> fields = fields(entry.path(), header, entry.size());
+                    fields.put("made", entry.isMade());
+                    System.out.println(JsonMapper.shared().writeValueAsString(fields));
+                } else {
+                    System.out.printf(
+                            Locale.ROOT,
+                            ROW,
+                            header.name(),
+                            entry.isMade() ? "made" : "kept",
+                            String.format(Locale.ROOT, "%,d", header.positions()),
+                            header.layers(),
+                            header.kind().model().toShortHex(),
+                            ErrorLine.printable(header.kind().cache()),
+                            String.format(Locale.ROOT, "%,d", entry.size()));
+                }
+            }
+            return CommandLine.ExitCode.OK;
+        }
+    }
+
+    @Command(name = "rm", description = "Delete prefixes, also while a node runs.", mixinStandardHelpOptions = true)
+    static final class Rm implements Callable<Integer> {
+        private static final int LEAST_DIGITS = 6;
+
+        @Parameters(paramLabel = "NAMES", description = "Names, or their first six or more digits.")
+        private List<String> names = new ArrayList<>();
+
+        @Option(names = "--kept", description = "Delete all that nodes have kept by themselves.")
+        private boolean kept;
+
+        @Mixin
+        @SuppressWarnings("NullAway.Init")
+        private Stores stores;
+
+        @Override
+        public Integer call() throws IOException {
+            if (names.isEmpty() && !kept) {
+                throw new IllegalArgumentException(
+                        "no prefix is named; shoal prefix ls shows the names, and --kept means all automatic ones");
+            }
+            List<PrefixShelf.Entry> entries = stores.entries();
+            var going = new LinkedHashSet<>(
+                    entries.stream().filter(entry -> kept && !entry.isMade()).toList());
+            for (String name : names) {
+                String digits = PrefixAddCommand.digits(name);
+                List<PrefixShelf.Entry> meant = entries.stream()
+                        .filter(entry -> digits.length() >= LEAST_DIGITS
+                                && entry.header().name().startsWith(digits))
+                        .toList();
+                long different = meant.stream()
+                        .map(entry -> entry.header().name())
+                        .distinct()
+                        .count();
+                if (different != 1) {
+                    throw new IOException(
+                            "'" + name + "' means " + (different == 0 ? "no prefix" : different + " prefixes")
+                                    + " here; shoal prefix ls shows the names.");
+                }
+                going.addAll(meant);
+            }
+            for (PrefixShelf.Entry entry : going) {
+                Files.deleteIfExists(entry.path());
+                System.out.printf(
+                        Locale.ROOT, "%s: %,d bytes freed%n", entry.header().name(), entry.size());
+            }
+            return CommandLine.ExitCode.OK;
+        }
+    }
+}

@@ -1,0 +1,223 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.generate.GenerationRequest;
+import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.StageSettings;
+import shoal.bridge.prefix.PrefixFile;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.prefix.StateKind;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.client.Blocking;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.pieces.CapturedLog;
+import shoal.verticles.prefix.RemotePrefill;
+import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.StoredFile;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** A recurrent model in a swarm with the shipped profiles: its prefixes outlive all processes, travel, and are read for others. */
+@Timeout(300)
+class KeptPrefixSwarmTest {
+    private static final List<Integer> PROMPT =
+            new Random(1).ints(400, 3, 200).boxed().toList();
+
+    /** Its last snapshot lies at the last page boundary before the end of a chat template. */
+    private static final int KEPT = 384;
+
+    @TempDir
+    Path directory;
+
+    private final CapturedLog log = new CapturedLog();
+    private URI completions;
+    private Path model;
+
+    @BeforeEach
+    void writeModel() throws IOException {
+        model = Files.createDirectory(directory.resolve("seeds")).resolve("hybrid.gguf");
+        RandomModel.write(Recipe.of("qwen35-tiny"), FileType.Q8_0, false, 1, model, _ -> {});
+    }
+
+    @AfterEach
+    void closeLog() {
+        log.close();
+    }
+
+    @Test
+    void aPrefixOutlivesItsProcessesAndGoesToASecondNode() throws Exception {
+        JsonNode first;
+        try (LocalSwarm swarm = swarm(1, "a")) {
+            first = post();
+            assertEquals(0, cached(first));
+            log.awaitLine("layers 0-\\d+: a prefix of " + KEPT + " tokens is kept on the disk");
+            readsForOthers(swarm.bootstrap());
+        }
+        try (var _ = swarm(2, "a", "b")) {
+            JsonNode again = post();
+            assertEquals(KEPT, cached(again));
+            assertEquals(first.get("choices"), again.get("choices"));
+            assertTrue(
+                    log.rest().stream().anyMatch(line -> line.contains("kept prefix came from node")),
+                    log.rest()::toString);
+            assertTrue(
+                    log.rest().stream().noneMatch(line -> line.contains(StoredFile.LOAN) && line.contains("Seeding")));
+            try (PrefixFile lent = PrefixFile.open(kept("b"))) {
+                assertEquals(List.of(), lent.header().tokens());
+                assertTrue(
+                        lent.header().layers().count()
+                                < Recipe.of("qwen35-tiny").layers(),
+                        "only its own layers");
+            }
+        }
+    }
+
+    @Tag("slow")
+    @Test
+    void aDamagedFileOnlyCostsTheReading() throws Exception {
+        JsonNode first;
+        try (var _ = swarm(1, "a")) {
+            first = post();
+            log.awaitLine(".* is kept on the disk");
+        }
+        byte[] bytes = Files.readAllBytes(kept("a"));
+        bytes[bytes.length - 1] ^= 1;
+        Files.write(kept("a"), bytes);
+        try (var _ = swarm(1, "a")) {
+            JsonNode again = post();
+            assertEquals(0, cached(again));
+            assertEquals(first.get("choices"), again.get("choices"));
+            log.awaitLine(".* is damaged: .* It is dropped, and its prompt is read anew.");
+            log.awaitLine(".* is kept on the disk");
+        }
+    }
+
+    /** The rendezvous passes the question on. The asker is declared slow, so that the choice does not depend on a clock. */
+    private void readsForOthers(Endpoint rendezvous) throws IOException {
+        Vertx vertx = Vertx.vertx();
+        QuicEndpoint client = Blocking.await(QuicEndpoint.open(
+                vertx,
+                Identity.create(),
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
+        try (ModelFile file = ModelFile.open(model);
+                Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
+                        .kernels();
+                var generator = LocalGenerator.open(file, new StageSettings(kernels, 512, CacheType.F16))) {
+            var request = GenerationRequest.of(
+                    PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY);
+            var expected = new ArrayList<LocalGenerator.Token>();
+            generator.generate(request, expected::add);
+            for (Hash256 root :
+                    List.of(new FileHasher(BlockHasher.plain()).hash(model).piecesRoot(), Hash256.ZERO)) {
+                var outcomes = new ArrayList<RemotePrefill.Outcome>();
+                var kind = new StateKind(root, StageHost.orderOf(kernels), "f16");
+                generator.takePromptsFrom(new RemotePrefill(
+                                () -> client.connect(rendezvous),
+                                generator.onlyStage(),
+                                () -> kind,
+                                CacheType.F16,
+                                outcomes::add)
+                        .assuming(Duration.ofSeconds(1)));
+                var heard = new ArrayList<LocalGenerator.Token>();
+                generator.generate(request, heard::add);
+                assertEquals(expected, heard);
+                assertEquals(
+                        root.equals(Hash256.ZERO) ? 0 : KEPT,
+                        outcomes.getFirst().tokens(),
+                        outcomes::toString);
+                assertTrue(outcomes.getFirst().exact());
+            }
+        } finally {
+            Blocking.close(client, vertx);
+        }
+    }
+
+    private Path kept(String node) throws IOException {
+        try (Stream<Path> files = Files.list(directory.resolve(node).resolve("kept"))) {
+            return files.findFirst().orElseThrow();
+        }
+    }
+
+    private LocalSwarm swarm(int stages, String... nodes) throws Exception {
+        var swarm = new LocalSwarm(directory, "test");
+        start(swarm, Role.RENDEZVOUS, "rendezvous", "store.seedDirectory=" + model.getParent());
+        for (String node : nodes) {
+            start(swarm, Role.NODE, node, "compute.device=cpu", "compute.threads=1", "prefill.serve=true");
+        }
+        RoleProcess coordinator = start(
+                swarm,
+                Role.COORDINATOR,
+                "coordinator",
+                "api.port=0",
+                "coordinator.nodes=" + stages,
+                "coordinator.warmUpSeconds=0");
+        swarm.awaitServing(coordinator);
+        completions = URI.create(coordinator.api() + "/completions");
+        return swarm;
+    }
+
+    private static RoleProcess start(LocalSwarm swarm, Role role, String name, String... keys) throws Exception {
+        return swarm.start(role, name, profile -> {
+            profile.set("quic.port=0")
+                    .set("cluster.name=kept-prefixes")
+                    .set("cluster.eventBus=false")
+                    .set("prefix.minTokens=256");
+            List.of(keys).forEach(profile::set);
+        });
+    }
+
+    private static int cached(JsonNode answer) {
+        return answer.requiredAt("/usage/prompt_tokens_details/cached_tokens").asInt();
+    }
+
+    private JsonNode post() throws Exception {
+        var body = Map.of("prompt", PROMPT, "max_tokens", 8, "temperature", 0, "logprobs", 3);
+        try (var http =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
+            var answer = http.send(
+                    HttpRequest.newBuilder(completions)
+                            .header("Content-Type", "application/json")
+                            .POST(HttpRequest.BodyPublishers.ofString(
+                                    JsonMapper.shared().writeValueAsString(body)))
+                            .build(),
+                    HttpResponse.BodyHandlers.ofString());
+            assertEquals(200, answer.statusCode(), answer::body);
+            return JsonMapper.shared().readTree(answer.body());
+        }
+    }
+}

@@ -1,0 +1,107 @@
+package shoal.verticles.inferencestage;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.function.Supplier;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.Stage;
+import shoal.bridge.prefix.SharedStage;
+import shoal.bridge.prefix.StageSessions;
+import shoal.bridge.prefix.WholeModel;
+import shoal.codec.base.Hash256;
+import shoal.codec.command.CommandException;
+
+/** Lets other verticles use this node's stages between micro-batches. */
+final class StageSharing {
+    private final ComputeThread compute;
+    private final StageHost host;
+
+    StageSharing(ComputeThread compute, StageHost host) {
+        this.compute = compute;
+        this.host = host;
+    }
+
+    WholeModel whole(Hash256 model) {
+        List<Stage> stages = host.allLayersOf(model);
+        if (stages.isEmpty() || stages.getLast().pooling() != null) {
+            throw new CommandException("it does not have all layers of this model");
+        }
+        return new WholeModel(
+                stages.stream().<SharedStage>map(Turns::new).toList(),
+                stages.stream()
+                        .mapToInt(stage -> host.room(stage).contextLength())
+                        .min()
+                        .orElseThrow());
+    }
+
+    StageSessions sessions(PipelineStage runs) {
+        var turns = new Turns(runs.stage());
+        return new StageSessions() {
+            @Override
+            public SharedStage shared() {
+                return turns;
+            }
+
+            @Override
+            public Optional<SequenceMemory> fork(long session, int most) {
+                return turns.inTurn(() -> Optional.ofNullable(runs.forkAtPage(session, most)));
+            }
+
+            @Override
+            public void adopt(long session, SequenceMemory memory) {
+                turns.run(() -> runs.adopt(session, memory));
+            }
+        };
+    }
+
+    /** Stages are closed on the computing thread, so one that is open when a turn begins stays open during it. */
+    private final class Turns implements SharedStage {
+        private final Stage stage;
+
+        Turns(Stage stage) {
+            this.stage = stage;
+        }
+
+        @Override
+        public Stage stage() {
+            return stage;
+        }
+
+        @Override
+        public <T> T inTurn(Supplier<T> work) {
+            requireOpen();
+            var turn = new FutureTask<>(() -> {
+                requireOpen();
+                return work.get();
+            });
+            compute.execute(turn);
+            try {
+                return turn.get();
+            } catch (ExecutionException failure) {
+                throw failure.getCause() instanceof RuntimeException cause
+                        ? cause
+                        : new IllegalStateException(failure.getCause());
+            } catch (InterruptedException ended) {
+                Thread.currentThread().interrupt();
+                throw new IllegalStateException("the process stops", ended);
+            }
+        }
+
+        private void requireOpen() {
+            if (!host.isOpen(stage)) {
+                throw new IllegalStateException("layers " + stage.range() + " are not loaded");
+            }
+        }
+
+        @Override
+        public void close(SequenceMemory memory) {
+            compute.execute(() -> {
+                if (host.isOpen(stage)) {
+                    memory.close();
+                }
+            });
+        }
+    }
+}

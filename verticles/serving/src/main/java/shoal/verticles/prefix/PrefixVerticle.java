@@ -1,0 +1,280 @@
+package shoal.verticles.prefix;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.WorkerExecutor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.prefix.PrefixStates;
+import shoal.bridge.prefix.SharedStage;
+import shoal.bridge.prefix.StageSessions;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixChoice;
+import shoal.codec.prefix.PrefixHeader;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.prefix.StateKind;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Home;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/** Does what a coordinator asks about kept prefixes. Files travel between nodes by the piece server and the fetcher. */
+public final class PrefixVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(PrefixVerticle.class);
+
+    private static final int MOST_JOBS = 64;
+
+    /** Each holds the pages of its prompt in memory until it is written. */
+    private static final int MOST_WRITES = 4;
+
+    private static final int MOST_LOANS = 64;
+    private static final long LOAN_MILLIS = Duration.ofMinutes(15).toMillis();
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ShardStore store;
+    private final PrefixShelf shelf;
+    private final Map<Hash256, Path> loans = new HashMap<>();
+    private WorkerExecutor readers;
+    private WorkerExecutor writer;
+    private int jobs;
+    private int writes;
+
+    @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
+    public PrefixVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store) {
+        this.peers = peers;
+        this.bus = bus;
+        this.profile = profile;
+        this.store = store;
+        String made = profile.prefix().madeDirectory();
+        shelf = new PrefixShelf(
+                made == null
+                        ? Profile.Store.defaultRoot(System.getenv()).resolve(PrefixShelf.MADE_DIRECTORY)
+                        : Home.path(made),
+                store.root().resolve(PrefixShelf.KEPT_DIRECTORY),
+                profile.prefix().quotaBytes(),
+                LOG::warn);
+    }
+
+    @Override
+    public Future<?> start() {
+        readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
+        writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
+        peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
+        return onReader(shelf::tidy).recover(failure -> {
+            LOG.warn("kept prefixes cannot be listed: {}", failure.toString());
+            return Future.succeededFuture();
+        });
+    }
+
+    private void serve(FrameStream stream, Frame frame) {
+        if (!stream.peer().isCoordinatorOf(profile.cluster().name())) {
+            stream.refuse(ErrorCode.NOT_ALLOWED, "only this cluster's coordinators may ask for kept prefixes");
+            return;
+        }
+        if (jobs >= MOST_JOBS) {
+            stream.refuse(ErrorCode.BUSY, MOST_JOBS + " questions about prefixes are open already");
+            return;
+        }
+        jobs++;
+        Future.succeededFuture()
+                .compose(_ -> answer(PrefixMessage.of(frame), stream.peer().id()))
+                .onComplete(_ -> jobs--)
+                .onSuccess(answer -> stream.send(answer.toFrame()).onComplete(_ -> stream.end()))
+                .onFailure(failure -> stream.refuse(
+                        ErrorCode.NOT_FOUND,
+                        Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS)));
+    }
+
+    private Future<? extends PrefixMessage> answer(PrefixMessage question, NodeId coordinator) {
+        return switch (question) {
+            case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject()), false);
+            case PrefixMessage.Lend lend -> lend(lend);
+            case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
+            case PrefixMessage.Restore restore ->
+                sessions(restore.place(), coordinator)
+                        .compose(stage -> restore(restore, stage))
+                        .map(new PrefixMessage.Done());
+            case PrefixMessage.Keep keep ->
+                sessions(keep.place(), coordinator)
+                        .compose(stage -> keep(keep, stage))
+                        .map(new PrefixMessage.Done());
+            case PrefixMessage.Found _, PrefixMessage.Lent _, PrefixMessage.Done _ ->
+                Future.failedFuture("that is no question");
+        };
+    }
+
+    private StateKind kind(PrefixMessage.Subject subject) {
+        return subject.kind(profile.compute().cache());
+    }
+
+    private Future<StageSessions> sessions(PrefixMessage.Place place, NodeId coordinator) {
+        return bus.ask(
+                Addresses.STAGE_SESSIONS, new Local.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
+    }
+
+    private PrefixMessage.Found find(PrefixMessage.Subject subject) throws IOException {
+        return new PrefixMessage.Found(
+                profile.compute().cache(),
+                shelf.sources(kind(subject), subject.pages()).stream()
+                        .map(PrefixChoice.Source::coverage)
+                        .toList());
+    }
+
+    private Future<PrefixMessage.Lent> lend(PrefixMessage.Lend lend) {
+        if (loans.size() >= MOST_LOANS) {
+            return Future.failedFuture(MOST_LOANS + " prefixes are lent already");
+        }
+        return readers.executeBlocking(
+                        () -> offer(
+                                shelf.cut(kind(lend.subject()), lend.subject().pages(), lend.layers())),
+                        false)
+                .map(file -> {
+                    loans.put(file.piecesRoot(), file.path());
+                    vertx.setTimer(LOAN_MILLIS, _ -> endLoan(file.piecesRoot()));
+                    return new PrefixMessage.Lent(new PrefixMessage.Loan(
+                            peers.nodeId(), file.piecesRoot(), file.metainfo().length(), peers.advertised()));
+                });
+    }
+
+    private StoredFile offer(Path cut) throws IOException {
+        try {
+            return store.adopt(cut);
+        } catch (IOException failure) {
+            Files.deleteIfExists(cut);
+            throw failure;
+        }
+    }
+
+    private Future<?> endLoan(Hash256 piecesRoot) {
+        Path path = loans.remove(piecesRoot);
+        return path == null
+                ? Future.succeededFuture()
+                : onReader(() -> {
+                    store.remove(piecesRoot);
+                    Files.deleteIfExists(path);
+                });
+    }
+
+    private Future<?> restore(PrefixMessage.Restore restore, StageSessions stage) {
+        PrefixMessage.Subject subject = restore.subject();
+        LayerRange layers = stage.shared().stage().range();
+        long begun = System.nanoTime();
+        return Future.join(restore.loans().stream()
+                        .map(loan -> fetch(loan, subject, layers))
+                        .toList())
+                .compose(_ -> onReader(() -> {
+                    Bounds.requireRange(
+                            "tokens of the prefix",
+                            subject.pages().positions(),
+                            1,
+                            stage.shared().stage().contextLength());
+                    stage.adopt(restore.place().session(), shelf.load(kind(subject), subject.pages(), stage.shared()));
+                }))
+                .onSuccess(_ -> LOG.info(
+                        "layers {}: {} tokens of a kept prefix came from {} in {} ms",
+                        layers,
+                        subject.pages().positions(),
+                        restore.loans().isEmpty()
+                                ? "this disk"
+                                : "node " + restore.loans().getFirst().lender().toShortHex(),
+                        (System.nanoTime() - begun) / 1_000_000));
+    }
+
+    private Future<?> fetch(PrefixMessage.Loan loan, PrefixMessage.Subject subject, LayerRange layers) {
+        var wish = new Local.FetchFile(
+                loan.piecesRoot(),
+                UUID.randomUUID() + StoredFile.LOAN,
+                List.of(new Contact(loan.lender(), loan.addresses())),
+                new Local.Part.Whole(),
+                loan.size(),
+                null);
+        return onReader(() -> shelf.requireFits(loan.size()))
+                .compose(_ -> bus.ask(Addresses.FETCH, wish))
+                .compose(file -> onReader(() -> {
+                    if (!StoredFile.isLoan(file.path().toString())) {
+                        throw new IOException("the lender named a file that is no prefix");
+                    }
+                    shelf.take(file.path(), kind(subject), subject.pages(), layers);
+                }))
+                .eventually(() -> onReader(() -> {
+                    if (store.find(loan.piecesRoot()).filter(StoredFile::isLoan).isPresent()) {
+                        store.remove(loan.piecesRoot());
+                    }
+                }));
+    }
+
+    /** The fork is made at once, because the session may end before the writer is free. */
+    private Future<?> keep(PrefixMessage.Keep keep, StageSessions stage) {
+        if (profile.prefix().quotaBytes() == 0 || writes >= MOST_WRITES) {
+            return Future.succeededFuture();
+        }
+        writes++;
+        return readers.executeBlocking(
+                        () -> stage.fork(
+                                keep.place().session(), keep.subject().pages().positions()),
+                        false)
+                .compose(fork -> writer.executeBlocking(
+                        () -> {
+                            fork.ifPresent(memory -> write(keep.subject(), stage.shared(), memory));
+                            return true;
+                        },
+                        false))
+                .onComplete(_ -> writes--);
+    }
+
+    private void write(PrefixMessage.Subject subject, SharedStage stage, SequenceMemory memory) {
+        LayerRange layers = stage.stage().range();
+        PageHashes pages = subject.pages().upTo(memory.length());
+        try {
+            int have = PrefixChoice.longest(shelf.sources(kind(subject), pages), layers, pages.positions());
+            if (PrefixChoice.isWorthKeeping(
+                    pages.positions(), have, profile.prefix().minTokens())) {
+                PrefixHeader header = PrefixStates.describe(kind(subject), layers, pages, List.of(), memory);
+                shelf.keep(header, file -> PrefixStates.save(stage, memory, file));
+                LOG.info("layers {}: a prefix of {} tokens is kept on the disk", layers, pages.positions());
+            }
+        } catch (IOException noRoom) {
+            LOG.warn("layers {}: a prefix is not kept: {}", layers, noRoom.getMessage());
+        } finally {
+            stage.close(memory);
+        }
+    }
+
+    private interface Job {
+        void run() throws IOException;
+    }
+
+    private Future<Boolean> onReader(Job job) {
+        return readers.executeBlocking(
+                () -> {
+                    job.run();
+                    return true;
+                },
+                false);
+    }
+}
