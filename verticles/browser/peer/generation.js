@@ -1,6 +1,6 @@
 // Remote generation over the control channel. The peer that answers reads the prompt.
 
-import { fromText, KIB, randomBytes, toHex } from "./bytes.js";
+import { fromText, KIB, MIB, randomBytes, toHex } from "./bytes.js";
 import { quoted, reasonOf, SwarmError, seconds } from "./errors.js";
 import { fields } from "./socket.js";
 
@@ -10,10 +10,20 @@ import { fields } from "./socket.js";
  * @import { Json } from "./socket.js"
  */
 
+/**
+ * One request and its answers.
+ * @typedef {object} Exchange
+ * @property {(message: object) => void} say
+ * @property {(timeoutMs: number) => Promise<Json | undefined>} next gives nothing if no message comes in time
+ * @property {() => void} close
+ */
+
 export const GENERATION_TIMEOUT_MS = 10_000;
 
 const MAX_REQUEST = 64 * KIB;
+const ID_FIELD = ',"requestId":"0123456789abcdef"'.length;
 const MAX_UNREAD = 65_536;
+const MAX_UNREAD_DATA = 256 * MIB;
 const DEFAULT_MAX_TOKENS = 1024;
 
 /** What this tab offers to all its peers together. */
@@ -61,27 +71,29 @@ export class Generations {
   }
 
   /**
-   * @param {GenerationRequest} request
-   * @param {number} timeoutMs the longest wait for each token
+   * Begins a request of this tab.
    * @param {AbortSignal} [signal]
-   * @returns {AsyncGenerator<Token>}
+   * @returns {Exchange}
    */
-  async *ask(request, timeoutMs, signal) {
+  open(signal) {
     const requestId = toHex(randomBytes(8));
-    const asking = { ...request, type: "inference_request", requestId };
-    if (fromText(JSON.stringify(asking)).length > MAX_REQUEST) throw new Error("the request is over 64 KiB");
     /** @type {Json[]} */
     const inbox = [];
+    let unreadData = 0;
     let wake = () => {};
     const abort = () => wake();
+    /** @param {Json | undefined} message */
+    const sizeOf = (message) => (typeof message?.data === "string" ? message.data.length : 0);
     this.#asked.set(requestId, (message) => {
+      unreadData += sizeOf(message);
       if (inbox.push(message) > MAX_UNREAD) throw new Error("it sends tokens without end");
+      if (unreadData > MAX_UNREAD_DATA) throw new Error("it sends faster than this page reads");
       wake();
     });
     signal?.addEventListener("abort", abort);
-    this.#say(asking);
-    try {
-      while (true) {
+    return {
+      say: (message) => this.#say({ ...message, requestId }),
+      next: async (timeoutMs) => {
         if (inbox.length === 0 && !signal?.aborted) {
           await new Promise((resolve) => {
             const timer = setTimeout(resolve, timeoutMs);
@@ -89,16 +101,38 @@ export class Generations {
           });
         }
         signal?.throwIfAborted();
-        const message = inbox.shift();
+        unreadData -= sizeOf(inbox[0]);
+        return inbox.shift();
+      },
+      close: () => {
+        signal?.removeEventListener("abort", abort);
+        this.#asked.delete(requestId);
+        this.#say({ type: "inference_cancel", requestId });
+      },
+    };
+  }
+
+  /**
+   * @param {GenerationRequest} request
+   * @param {number} timeoutMs the longest wait for each token
+   * @param {AbortSignal} [signal]
+   * @returns {AsyncGenerator<Token>}
+   */
+  async *ask(request, timeoutMs, signal) {
+    const asking = { ...request, type: "inference_request" };
+    if (fromText(JSON.stringify(asking)).length + ID_FIELD > MAX_REQUEST) throw new Error("the request is over 64 KiB");
+    const exchange = this.open(signal);
+    exchange.say(asking);
+    try {
+      while (true) {
+        const message = await exchange.next(timeoutMs);
         if (!message) throw new Error(`no token came for ${seconds(timeoutMs)}`);
         if (message.type !== "inference_token") throw new Error(quoted(message.message));
         yield tokenOf(message);
         if (message.finished === true) return;
       }
     } finally {
-      signal?.removeEventListener("abort", abort);
-      this.#asked.delete(requestId);
-      this.#say({ type: "inference_cancel", requestId });
+      exchange.close();
     }
   }
 

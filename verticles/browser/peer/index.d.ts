@@ -41,6 +41,8 @@ export interface Options {
   computeHash?: (bytes: Uint8Array<ArrayBuffer>, algorithm: "blake3") => string | Promise<string>;
   /** Allows `generate`. The peer that answers reads the prompt, and can answer anything. */
   remoteGeneration?: boolean;
+  /** Allows `prefill`. The node that reads the prompt sees it, and can send any state. */
+  remotePrefill?: boolean;
   /** Generates for peers: by default one answer at a time, of at most 1024 tokens. */
   offerGeneration?: { models: string[]; generate: Generate; maxTokens?: number; concurrency?: number };
 }
@@ -128,6 +130,33 @@ export interface GenerationOptions {
   timeoutMs?: number;
 }
 
+export interface PrefillRequest {
+  /** Token ids of the swarm's model. Leave the last one out: the page computes it, and so gets its logits. */
+  tokens: ArrayLike<number>;
+  /** How keys and values travel: "f16". */
+  cacheType?: "f32" | "f16" | "q8_0";
+}
+
+export interface PrefillOptions {
+  signal?: AbortSignal;
+  /** With what this tab has measured, the node is used only if it is faster, and given up when the tab would be done. */
+  local?: { msPerToken: number; bytesPerToken: number };
+  /** The longest wait for the node's next message: 10000. */
+  timeoutMs?: number;
+}
+
+/** One thing that a layer remembers of positions first..end-1, in the layout of docs/PREFIXES.md. */
+export interface StatePart {
+  layer: number;
+  /** Counts over the whole model. Most models have one part in each layer: its keys and values. */
+  part: number;
+  /** Whether it is a state of fixed size. These come after all pages. */
+  snapshot: boolean;
+  first: number;
+  end: number;
+  bytes: Uint8Array<ArrayBuffer>;
+}
+
 export type ErrorCode = "aborted" | "corrupt" | "full" | "malformed" | "unavailable" | "unsupported";
 
 export class SwarmError extends Error {
@@ -197,6 +226,8 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   getFastestPeer(modelId?: string): Peer | undefined;
   /** Asks the fastest peer, then the next, then the fallback. Each goes on from the text that has come so far. */
   generate(request: GenerationRequest, options?: GenerationOptions): AsyncGenerator<Token>;
+  /** Has the nearest node read a prompt. Fails with "unavailable" when the page should read it itself. */
+  prefill(request: PrefillRequest, options?: PrefillOptions): AsyncGenerator<StatePart>;
 
   /** Connects two tabs without a server: give `offer` to the other's `answerOffer`, and its result to `accept`. */
   createOffer(): Promise<{ offer: string; accept(answer: string): void }>;

@@ -11,6 +11,7 @@ import { Mesh } from "./mesh.js";
 import { Metadata } from "./metadata.js";
 import { usable, whyUnsupported, withDefaults } from "./options.js";
 import { Peer } from "./peer.js";
+import { prefill } from "./prefill.js";
 import { streamOf } from "./reader.js";
 import { RelayBudget } from "./relay.js";
 import { Shards } from "./shards.js";
@@ -230,6 +231,17 @@ export class P2PSwarm extends Emitter {
       throw new SwarmError("unsupported", "A peer would read the prompt. Allow that with the option remoteGeneration.");
     }
     return generate(request, this.#generating(request.modelId), options, this.#warn);
+  }
+
+  /**
+   * @param {Api.PrefillRequest} request
+   * @param {Api.PrefillOptions} options
+   */
+  prefill(request, options = {}) {
+    if (!this.#options.remotePrefill) {
+      throw new SwarmError("unsupported", "A node would read the prompt. Allow that with the option remotePrefill.");
+    }
+    return prefill(request, this.#generating(undefined), options);
   }
 
   async createOffer() {

@@ -14,6 +14,7 @@ cpSync(`${lab.REPOSITORY}/config`, "config", { recursive: true });
 const relay = await lab.startRelay("s3cret");
 const keys = [
   "webrtc.generate=true",
+  "prefill.serve=true",
   `webrtc.servers=${relay.url}`,
   "webrtc.turnSecretFile=turn.secret",
   `upload.bytesPerSecondPerPeer=${16 * MIB}`,
@@ -126,6 +127,36 @@ test("with the user's consent the fastest peer answers, and HTTP does when that 
   assert.equal(await (await say(question)).locator(".answer").innerText(), byHttp);
   assert.equal(completions.length, 2);
   await card.getByText(/did not finish the answer: no token came for 10 s/).waitFor();
+});
+
+test("a tab gets a prompt's keys and values layer by layer, as a prefix file has them", async () => {
+  writeFileSync("text.txt", "The quick brown fox jumps over the lazy dog. ".repeat(8));
+  const maker = lab.shoal("prefix", "make", model, "--text-file=text.txt", "--device=cpu", "--json");
+  const made = JSON.parse((await maker.says(/^{.*}$/))[0]);
+  const counter = lab.shoal("tokenize", `--model=${model}`, readFileSync("text.txt", "utf8"), "--json");
+  const tokens = JSON.parse((await counter.says(/\[[\d, ]+\]/))[0]).slice(0, made.tokens);
+
+  const tab = await Tab.open(browser, await lab.startSite());
+  await tab.join(invitation.magnet, { trackers: invitation.trackers, quotaBytes: 0, remotePrefill: true });
+  await until(() => tab.run(() => swarm.getFastestPeer()?.kind === "node"));
+  const read = async ([ids, msPerToken]) => {
+    const parts = [];
+    const options = { local: { msPerToken, bytesPerToken: 23_040 }, timeoutMs: 120_000 };
+    for await (const { layer, first, end, bytes } of swarm.prefill({ tokens: ids }, options)) {
+      parts.push({ layer, first, end, hash: await hashOf(bytes) });
+    }
+    return parts;
+  };
+  // Each of the 30 layers has a checksum of 4 bytes and 12,288 bytes for each page of 16 tokens.
+  const [file, pages] = [readFileSync(made.file), made.tokens / 16];
+  const expected = Array.from({ length: 30 }, (_, layer) => {
+    const end = file.length - (29 - layer) * pages * (4 + 12_288);
+    return { layer, first: 0, end: made.tokens, hash: lab.sha256(file.subarray(end - pages * 12_288, end)) };
+  });
+  assert.deepEqual(await tab.run(read, [tokens, 10_000]), expected);
+  await assert.rejects(tab.run(read, [tokens, 0.000_001]), /it would take .*, and this tab 0 s. Read it here/);
+  await assert.rejects(tab.run(read, [[1, 99_999], 100_000]), /a token id is 99999/);
+  await tab.page.close();
 });
 
 test("leaving keeps the copy until it is deleted", async () => {

@@ -21,7 +21,9 @@ after(async () => {
 });
 
 test("two tabs and a node finish one file together", async () => {
-  for (const _ of [0, 1]) tabs.push(await (await Tab.open(browser, site)).join(node.magnet));
+  for (const remotePrefill of [true, false]) {
+    tabs.push(await (await Tab.open(browser, site)).join(node.magnet, { remotePrefill }));
+  }
   for (const tab of tabs) await tab.until(({ peers }) => peers.toSorted().join() === "node,tab");
   for (const { bySource, verifiedBy, said } of await Promise.all(tabs.map((tab) => tab.finish(file)))) {
     assert(bySource.node > 0 && bySource.tab > 0, JSON.stringify(bySource));
@@ -29,6 +31,18 @@ test("two tabs and a node finish one file together", async () => {
     assert.deepEqual(verifiedBy, { sha256: 65 });
     assert.deepEqual(said, []);
   }
+});
+
+test("a tab needs consent for a prefill, and learns that a seeder reads no prompts", async () => {
+  const ask = async () => {
+    try {
+      await swarm.prefill({ tokens: [1, 2, 3] }).next();
+    } catch ({ code, message }) {
+      return `${code}: ${message}`;
+    }
+  };
+  assert.match(await tabs[1].run(ask), /^unsupported: A node would read the prompt/);
+  assert.match(await tabs[0].run(ask), /^unavailable: .* Read the prompt here/);
 });
 
 test("the page in docs/BROWSER.md has twenty lines, and joins the swarm", async () => {

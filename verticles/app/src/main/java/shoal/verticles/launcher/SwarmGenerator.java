@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
@@ -25,7 +26,9 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.Profile;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.prefix.PrefillSearch;
 import shoal.verticles.torrent.webrtc.TabGenerator;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -57,6 +60,11 @@ final class SwarmGenerator implements TabGenerator {
                 .compose(coordinator -> request.messages().isEmpty()
                         ? complete(coordinator, request, heard, withdrawn)
                         : chat(coordinator, request, heard, withdrawn));
+    }
+
+    @Override
+    public Future<FrameStream> reader(Hash256 model) {
+        return PrefillSearch.open(peers, bus, profile, model);
     }
 
     private Future<List<Contact>> coordinators() {

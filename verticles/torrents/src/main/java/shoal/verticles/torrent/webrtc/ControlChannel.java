@@ -1,9 +1,11 @@
 package shoal.verticles.torrent.webrtc;
 
+import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.torrent.spi.SharedFile;
 import shoal.verticles.torrent.spi.Swarm;
@@ -21,6 +23,7 @@ final class ControlChannel {
     private final Tabs tabs;
     private final Consumer<String> end;
     private final TabGenerations generations;
+    private final TabPrefill prefill;
     private @Nullable BulkUploads uploads;
     private String taker = "";
     private boolean isTab;
@@ -34,6 +37,12 @@ final class ControlChannel {
         this.tabs = tabs;
         this.end = end;
         generations = new TabGenerations(tabs.offer(), swarm.name(), this::say);
+        prefill = new TabPrefill(tabs.offer(), this::piecesRoot, this::say);
+    }
+
+    private @Nullable Hash256 piecesRoot() {
+        SharedFile file = swarm.file();
+        return file == null ? null : file.metainfo().piecesRoot();
     }
 
     void start(String peer) {
@@ -73,15 +82,14 @@ final class ControlChannel {
         say(Json.message("bye").put("reason", reason));
         isClosed = true;
         generations.close();
+        prefill.close();
         if (uploads != null) {
             uploads.close();
         }
     }
 
-    private void say(JsonNode message) {
-        if (!isClosed) {
-            control.send(Json.bytes(message));
-        }
+    private Future<Void> say(JsonNode message) {
+        return isClosed ? Future.succeededFuture() : control.send(Json.bytes(message));
     }
 
     private void receive(ByteBuffer bytes) {
@@ -104,7 +112,12 @@ final class ControlChannel {
             case "want" -> uploads().want(message);
             case "cancel" -> uploads().cancel(message);
             case "inference_request" -> generations.request(message, size);
-            case "inference_cancel" -> generations.cancel(message);
+            case "inference_prefill" -> prefill.begin(message);
+            case "inference_probe", "inference_read" -> prefill.goOn(message);
+            case "inference_cancel" -> {
+                generations.cancel(message);
+                prefill.cancel(message);
+            }
             case "bye" -> end.accept("it said goodbye (" + Json.quoted(message.path("reason")) + ")");
             default -> {} // Later versions may say more.
         }

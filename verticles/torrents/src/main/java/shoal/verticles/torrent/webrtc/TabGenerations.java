@@ -18,7 +18,7 @@ final class TabGenerations {
     private static final int MAX_TOP_K = 1 << 20;
 
     /** What all tabs share. */
-    record Offer(TabGenerator generator, int maxTokens, Quota<TabGenerations> places) {
+    record Offer(TabGenerator generator, int maxTokens, Quota<Object> places) {
         Offer(TabGenerator generator, Profile.WebRtc settings) {
             this(generator, settings.generatedTokens(), new Quota<>(settings.generations(), 1));
         }

@@ -4,6 +4,8 @@ import io.vertx.core.Future;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
+import shoal.verticles.peer.FrameStream;
 
 /** Generates text for tabs. It is called, and calls back, on the torrent verticle's context. */
 public interface TabGenerator {
@@ -37,4 +39,9 @@ public interface TabGenerator {
      * @return whether the answer was cut at its length; it fails with words for the tab
      */
     Future<Boolean> generate(Request request, Consumer<Token> heard, Future<Void> withdrawn);
+
+    /** A new prefill stream to a node that reads this model's prompts. It fails with words for the tab. */
+    default Future<FrameStream> reader(Hash256 model) {
+        return Future.failedFuture("it reads no prompts for tabs");
+    }
 }

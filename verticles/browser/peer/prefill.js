@@ -1,0 +1,124 @@
+// Remote prefill over the control channel. The node that reads the prompt sees it.
+
+import { KIB, MIB } from "./bytes.js";
+import { quoted, reasonOf, SwarmError, seconds } from "./errors.js";
+import { GENERATION_TIMEOUT_MS } from "./generation.js";
+
+/**
+ * @import { PrefillOptions, PrefillRequest, StatePart } from "./index.js"
+ * @import { Exchange } from "./generation.js"
+ * @import { Peer } from "./peer.js"
+ */
+
+const MAX_REQUEST = 250 * KIB;
+const MAX_PART = 256 * MIB;
+const PROBE = MIB;
+
+/** Measurements are short and noisy, so the node must promise to need at most this share of the tab's time. */
+const MARGIN = 0.75;
+
+/** For the deadline, attention doubles a token's time every so many positions. */
+const DEPTH_OF_DOUBLING = 1024;
+const GRACE_MS = 1000;
+
+/**
+ * Asks the nearest node. After a failure the page reads the prompt itself, from the end of the last chunk that it has whole.
+ * @param {PrefillRequest} request
+ * @param {Peer[]} peers the nearest first
+ * @param {PrefillOptions} options
+ * @returns {AsyncGenerator<StatePart>}
+ */
+export async function* prefill({ tokens, cacheType = "f16" }, peers, options) {
+  const { signal, local, timeoutMs = GENERATION_TIMEOUT_MS } = options;
+  const read = { type: "inference_read", tokens: Array.from(tokens), cacheType };
+  if (!read.tokens.length || !read.tokens.every(Number.isInteger) || JSON.stringify(read).length > MAX_REQUEST) {
+    throw new SwarmError("malformed", "A prefill needs a list of token ids that takes at most 250 KiB as JSON.");
+  }
+  const node = peers.find((peer) => peer.kind === "node" && !peer.closed);
+  const exchange = node?.generations?.open(signal);
+  if (!node || !exchange) throw new SwarmError("unavailable", "No node computes for tabs. Read the prompt here.");
+  try {
+    exchange.say({ type: "inference_prefill" });
+    const offer = await expect(exchange, "inference_offer", timeoutMs);
+    const count = read.tokens.length;
+    let deadline = Infinity;
+    if (local) {
+      const localMs = count * local.msPerToken;
+      await requireCheaper(exchange, count * Number(offer.msPerToken), count * local.bytesPerToken, localMs, timeoutMs);
+      deadline = performance.now() + GRACE_MS + localMs * (1 + count / 2 / DEPTH_OF_DOUBLING);
+    }
+    exchange.say(read);
+    while (true) {
+      const part = await nextPart(exchange, () => Math.min(timeoutMs, deadline - performance.now()));
+      if (!part) return;
+      yield part;
+    }
+  } catch (failure) {
+    signal?.throwIfAborted();
+    throw new SwarmError("unavailable", `${node.label} does not read the prompt: ${reasonOf(failure)}. Read it here.`);
+  } finally {
+    exchange.close();
+  }
+}
+
+/**
+ * @param {Exchange} exchange
+ * @param {string} type
+ * @param {number} timeoutMs
+ */
+async function expect(exchange, type, timeoutMs) {
+  const message = await exchange.next(timeoutMs);
+  if (!message) throw new Error("it is too slow");
+  if (message.type !== type) throw new Error(quoted(message.message));
+  return message;
+}
+
+/**
+ * Layers travel while later ones are computed, so the slower of the two decides.
+ * @param {Exchange} exchange
+ * @param {number} computeMs
+ * @param {number} bytes
+ * @param {number} localMs
+ * @param {number} timeoutMs
+ */
+async function requireCheaper(exchange, computeMs, bytes, localMs, timeoutMs) {
+  let remoteMs = computeMs;
+  if (remoteMs < MARGIN * localMs) {
+    const begun = performance.now();
+    exchange.say({ type: "inference_probe", bytes: PROBE });
+    await nextPart(exchange, () => Math.min(timeoutMs, begun + GRACE_MS + localMs / 2 - performance.now()));
+    const transferMs = ((performance.now() - begun) * bytes) / PROBE;
+    remoteMs = Math.max(computeMs, transferMs) + Math.min(computeMs, transferMs) / 10;
+  }
+  if (!(remoteMs < MARGIN * localMs)) {
+    throw new Error(`it would take ${seconds(remoteMs)}, and this tab ${seconds(localMs)}`);
+  }
+}
+
+/**
+ * Joins the pieces of one part.
+ * @param {Exchange} exchange
+ * @param {() => number} patienceMs
+ * @returns {Promise<StatePart | undefined>} nothing after the last one
+ */
+async function nextPart(exchange, patienceMs) {
+  const head = await expect(exchange, "inference_state", patienceMs());
+  if (head.finished === true) return undefined;
+  const { layer, part, snapshot, first, end, size } = head;
+  if (typeof size !== "number" || !(size > 0 && size <= MAX_PART)) throw new Error("it sent a part of a wrong size");
+  const bytes = new Uint8Array(size);
+  for (let at = 0, piece = head; ; piece = await expect(exchange, "inference_state", patienceMs())) {
+    const data = atob(String(piece.data));
+    if (piece.offset !== at || !data.length || at + data.length > size) throw new Error("it sent pieces out of order");
+    for (let i = 0; i < data.length; i++) bytes[at++] = data.charCodeAt(i);
+    if (at === size) break;
+  }
+  return {
+    layer: Number(layer),
+    part: Number(part),
+    snapshot: snapshot === true,
+    first: Number(first),
+    end: Number(end),
+    bytes,
+  };
+}
