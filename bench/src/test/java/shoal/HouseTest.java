@@ -87,8 +87,12 @@ class HouseTest {
         may("verticles.bus", "bridge.prefix");
         may("verticles.inferencestage", "bridge.prefix");
         may("verticles.coordinator", "codec.prefix");
-        may("verticles.launcher", "codec.prefix");
-        may("verticles.torrent.webrtc", "codec.prefix");
+
+        may("verticles.torrent.webrtc", "codec.prefix", "codec.wire", "verticles.peer");
+        may("bench.experts", "bridge.generate", "bridge.hash", "bridge.kernel", "bridge.model", "bridge.prefix");
+        may("bench.experts", "codec.base", "codec.metainfo", "codec.prefix", "codec.wire", "verticles.cli.model");
+        may("bench.experts", "verticles.client", "verticles.config", "verticles.identity", "verticles.launcher");
+        may("bench.experts", "verticles.peer", "verticles.prefix", "verticles.quic", "verticles.store");
         may("verticles.cli", "bridge.prefix", "codec.prefix", "verticles.prefix");
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");

@@ -29,7 +29,8 @@ public final class ExpertsCommand extends BenchCommand {
 
         // peer and distance
 
-        // prefill and prefix
+        PARTS.put("prefill", new PrefillPart());
+        PARTS.put("prefix", new PrefixPart());
 
         // liars
     }

@@ -165,7 +165,7 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /** Names how its kernels add numbers. */
-    String order() {
+    public String order() {
         return StageHost.orderOf(kernels);
     }
 

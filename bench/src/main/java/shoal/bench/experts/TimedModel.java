@@ -1,0 +1,73 @@
+package shoal.bench.experts;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.GenerationRequest;
+import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.generate.PromptSource;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.model.Stage;
+import shoal.bridge.prefix.PrefixStates;
+import shoal.codec.base.Hash256;
+import shoal.codec.prefix.StateKind;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.cli.model.LocalModel;
+
+/** A whole model in this process, whose prompts may begin elsewhere. */
+final class TimedModel implements AutoCloseable {
+    private static final int ANSWER_TOKENS = 4;
+
+    private final LocalModel model;
+
+    /**
+     * @param supplied tokens that the source gave
+     * @param firstTokenNanos counted from the request, so with the source's time
+     */
+    record Answer(List<LocalGenerator.Token> tokens, int supplied, long supplyNanos, long firstTokenNanos) {}
+
+    /** @param kernels null for the fastest; threads 0 for one a core */
+    TimedModel(Path file, @Nullable String kernels, int threads) throws IOException {
+        model = LocalModel.open(file, KernelSettings.providerFor(kernels, "cpu"), threads);
+    }
+
+    Stage stage() {
+        return model.generator().onlyStage();
+    }
+
+    StateKind kind(Hash256 root) {
+        return new StateKind(root, model.order(), PrefixStates.cacheName(CacheType.F16));
+    }
+
+    /** The tokens carry their log probabilities, so equal answers mean equal bits. */
+    Answer answer(int[] prompt, PromptSource source) {
+        var supplied = new AtomicInteger();
+        var supplyNanos = new AtomicLong();
+        var firstTokenNanos = new AtomicLong();
+        var tokens = new ArrayList<LocalGenerator.Token>();
+        long begun = System.nanoTime();
+        model.generator().takePromptsFrom((asked, held, goesOn) -> {
+            SequenceMemory memory = source.beginning(asked, held, goesOn);
+            supplied.set(memory == null ? 0 : memory.length());
+            supplyNanos.set(System.nanoTime() - begun);
+            return memory;
+        });
+        model.generator()
+                .generate(GenerationRequest.of(prompt, ANSWER_TOKENS, Sampling.GREEDY.withLogprobs(1)), token -> {
+                    firstTokenNanos.compareAndSet(0, System.nanoTime() - begun);
+                    tokens.add(token);
+                });
+        return new Answer(tokens, supplied.get(), supplyNanos.get(), firstTokenNanos.get());
+    }
+
+    @Override
+    public void close() {
+        model.close();
+    }
+}
