@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
@@ -29,14 +28,16 @@ final class TabPrefill {
 
     private final TabGenerations.@Nullable Offer offer;
     private final Supplier<@Nullable Hash256> model;
-    private final Function<JsonNode, Future<Void>> say;
+    private final Channel say;
     private @Nullable Request running;
 
+    /** Sends a message to the tab. The future completes when the channel has taken it. */
+    interface Channel {
+        Future<Void> send(JsonNode message);
+    }
+
     /** @param model the pieces root of the swarm's file, or null while that is unknown */
-    TabPrefill(
-            TabGenerations.@Nullable Offer offer,
-            Supplier<@Nullable Hash256> model,
-            Function<JsonNode, Future<Void>> say) {
+    TabPrefill(TabGenerations.@Nullable Offer offer, Supplier<@Nullable Hash256> model, Channel say) {
         this.offer = offer;
         this.model = model;
         this.say = say;
@@ -98,7 +99,7 @@ final class TabPrefill {
     }
 
     private void refuse(String id, @Nullable String reason) {
-        say.apply(Json.message("inference_error")
+        say.send(Json.message("inference_error")
                 .put("requestId", id)
                 .put("message", Objects.requireNonNullElse(reason, "it failed")));
     }
@@ -193,7 +194,7 @@ final class TabPrefill {
             if (++unsent == MOST_UNSENT) {
                 node.result().pause();
             }
-            say.apply(message).onComplete(_ -> {
+            say.send(message).onComplete(_ -> {
                 if (--unsent == MOST_UNSENT / 2) {
                     node.result().resume();
                 }
