@@ -2,6 +2,7 @@ package shoal.bench.experts;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,18 +23,20 @@ final class PagingPart implements Part {
 
     @Override
     public void measure(Setup setup, Report report) throws IOException, InterruptedException {
-        measure(setup, setup.randomMixture(), setup.mixture(), report, true);
+        measure(setup, setup.randomMixture(), setup.mixture(), report);
         Path trained = setup.trained();
         if (trained != null && !setup.tiny()) {
-            measure(setup, trained, String.valueOf(trained.getFileName()), report, false);
+            measure(setup, trained, String.valueOf(trained.getFileName()), report);
         }
         if (setup.peer() == null) {
             report.note("No --peer is given, so llama.cpp did not run.");
         }
     }
 
-    private static void measure(Setup setup, Path model, String name, Report report, boolean isLarge)
+    private static void measure(Setup setup, Path model, String name, Report report)
             throws IOException, InterruptedException {
+        // A smaller model would fit the memory that llama.cpp does not need for itself.
+        boolean isLarge = Files.size(model) > 2 * PROGRAM_BYTES;
         int tokens = setup.tiny() ? 4 : isLarge ? 48 : 256;
         long experts;
         long trunk;

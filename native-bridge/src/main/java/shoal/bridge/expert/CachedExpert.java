@@ -28,8 +28,8 @@ final class CachedExpert implements ExpertPaging.Resident {
     /** Whether a prefetch brought it, and no token has used it since. */
     boolean unproven;
 
-    /** Whether a guess for its layer's next turn brought it. */
-    boolean guessed;
+    /** The chance with which it was guessed for its layer's next turn, while it was not in memory; else 0. */
+    float guessedWith;
 
     /** Why the last read failed. */
     @Nullable IOException failure;

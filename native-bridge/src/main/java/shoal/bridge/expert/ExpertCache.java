@@ -51,7 +51,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     private final Map<Long, SlotPool> pools = new HashMap<>();
     private final Map<Integer, CachedExpert[]> layers = new HashMap<>();
     private final SequenceUsage usage = new SequenceUsage();
-    private final PrefetchThreshold threshold = new PrefetchThreshold();
+    private final PrefetchPolicy policy = new PrefetchPolicy();
     private final List<Thread> loaders = new ArrayList<>();
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition work = lock.newCondition();
@@ -232,8 +232,12 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         CachedExpert[] all = layer(layer);
         locked(() -> {
             guessed.removeIf(expert -> expert.id.layer() == layer);
-            for (int i = 0; i < experts.length && chances[i] >= threshold.leastChance(); i++) {
-                if (expect(all[experts[i]], guessed)) {
+            for (int i = 0; i < experts.length; i++) {
+                CachedExpert expert = all[experts[i]];
+                if (expert.state == State.ABSENT) {
+                    expert.guessedWith = chances[i];
+                }
+                if (policy.pays(chances[i]) && expect(expert, guessed)) {
                     work.signal();
                 }
             }
@@ -302,11 +306,12 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
                 turn.awaited.add(all[expert]);
                 need(all[expert]);
             }
-            for (CachedExpert wrong : all) {
-                if (guessed.remove(wrong) || wrong.guessed) {
-                    wrong.guessed = false;
-                    if (wrong.unproven) {
-                        wrong.pool.lru.demote(wrong.id);
+            for (CachedExpert other : all) {
+                if (other.guessedWith > 0) {
+                    judge(other, false);
+                    guessed.remove(other);
+                    if (other.unproven) {
+                        other.pool.lru.demote(other.id);
                     }
                 }
             }
@@ -315,7 +320,15 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         return turn;
     }
 
+    private void judge(CachedExpert expert, boolean right) {
+        policy.judged(expert.guessedWith, right);
+        expert.guessedWith = 0;
+    }
+
     private void need(CachedExpert expert) {
+        if (expert.guessedWith > 0) {
+            judge(expert, true);
+        }
         boolean foreseen = guessed.remove(expert) | announced.remove(expert);
         if (expert.state == State.READY) {
             hits++;
@@ -449,7 +462,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         while (!closed) {
             Load next = nextLoad();
             if (next != null) {
-                threshold.began(System.nanoTime());
+                policy.began(System.nanoTime());
                 if (!needed.isEmpty() || !guessed.isEmpty() || !announced.isEmpty()) {
                     work.signal();
                 }
@@ -469,11 +482,10 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
             }
         }
         while (prefetching < MOST_PREFETCHING && !(guessed.isEmpty() && announced.isEmpty())) {
-            boolean isGuess = !guessed.isEmpty();
-            CachedExpert expert = (isGuess ? guessed : announced).removeFirst();
+            CachedExpert expert = (guessed.isEmpty() ? announced : guessed).removeFirst();
             if (expert.state == State.ABSENT && !needed.contains(expert) && takeSlot(expert, false)) {
                 expert.unproven = !expert.pinned;
-                expert.guessed = isGuess;
+
                 prefetching++;
                 return new Load(expert, true);
             }
@@ -523,7 +535,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     private boolean finish(Load load, @Nullable IOException failure) {
         CachedExpert expert = load.expert();
         prefetching -= load.prefetch() ? 1 : 0;
-        threshold.ended(System.nanoTime());
+        policy.ended(System.nanoTime());
         if (failure == null) {
             expert.state = State.READY;
             loadedBytes += expert.pool.expertBytes;
