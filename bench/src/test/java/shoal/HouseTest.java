@@ -65,6 +65,7 @@ class HouseTest {
             "verticles.prefix",
             "verticles.wake",
             "verticles.link",
+            "verticles.audit",
             "verticles.api");
 
     static {
@@ -97,6 +98,35 @@ class HouseTest {
         may("codec.dht", "codec.base", "codec.wire");
         may("codec.dht.world", "codec.base", "codec.dht", "codec.sim", "codec.wire");
         may("codec.member", "codec.base", "codec.wire");
+        may("codec.audit", "codec.base", "codec.member", "codec.wire");
+        may("verticles.proof", "verticles.config", "codec.audit", "codec.base", "codec.wire");
+        may("verticles.audit", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.text");
+        may("verticles.audit", "verticles.identity", "codec.member", "codec.metainfo");
+        for (String user : List.of(
+                "bridge.generate",
+                "verticles.bus",
+                "verticles.audit",
+                "verticles.inferencestage",
+                "verticles.coordinator",
+                "verticles.api",
+                "verticles.cli.swarm")) {
+            may(user, "codec.audit");
+        }
+        may("verticles.coordinator", "verticles.proof", "verticles.identity");
+        may("verticles.inferencestage", "verticles.identity");
+        may("verticles.launcher", "bridge.kernel");
+        may("verticles.api", "verticles.proof");
+        may("verticles.api.page", "codec.audit");
+        may(
+                "bench.experts",
+                "verticles.launcher",
+                "verticles.client",
+                "verticles.bus",
+                "verticles.config",
+                "verticles.peer");
+        may("bench.experts", "verticles.proof", "verticles.quic", "bridge.kernel", "bridge.model", "bridge.model.text");
+        may("bench.experts", "codec.audit", "codec.base", "codec.gguf", "codec.wire");
+        may("verticles.cli.swarm", "verticles.proof");
         may("codec.relay", "codec.base");
         may("codec.utp", "codec.base");
         may("codec.mainline", "codec.base", "codec.metainfo");

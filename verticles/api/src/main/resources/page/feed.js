@@ -21,6 +21,7 @@ import { events } from "./api.js";
  * @property {number} hop_ms
  * @property {Model[]} models
  * @property {Machine[]} nodes
+ * @property {{node: string, charge: string, evidence: string}[]} [liars]
  * @property {Stage[]} stages
  * @property {Link[]} links
  * @property {Transfer[]} transfers

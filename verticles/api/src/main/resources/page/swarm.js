@@ -57,7 +57,10 @@ function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
     " ",
     element("span", { class: "state" }, state),
   );
-  if (state === "lost") return made;
+  // An older coordinator tells of no liars.
+  const lie = swarm.liars?.find(({ node }) => node === id);
+  if (lie) made.append(element("small", { class: "lie" }, `It ${lie.charge}. Evidence: ${lie.evidence}`));
+  if (state === "lost" || state === "barred") return made;
   if (role !== "node") {
     made.append(...ways(id, swarm));
     return made;

@@ -33,6 +33,7 @@ public final class ExpertsCommand extends BenchCommand {
         PARTS.put("prefix", new PrefixPart());
 
         // liars
+        PARTS.put("liars", new LiarsPart());
     }
 
     @Option(

@@ -17,11 +17,13 @@ import shoal.codec.wire.SignedRecord;
 
 /** Bytes with the key that signed them. The signature covers a purpose too, so that it cannot be used for another one. */
 public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signature) {
-    enum Purpose {
+    public enum Purpose {
         INVITATION,
         MEMBERSHIP,
         DELEGATION,
-        ROSTER;
+        ROSTER,
+        CLAIM,
+        RECEIPT;
 
         byte[] before(ByteBuffer content) {
             return new ByteWriter()
@@ -31,7 +33,7 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
         }
     }
 
-    static Signed of(Purpose purpose, ByteWriter content, Signer signer) {
+    public static Signed of(Purpose purpose, ByteWriter content, Signer signer) {
         ByteBuffer bytes = ByteBuffer.wrap(content.toBytes());
         return new Signed(
                 bytes, ByteBuffer.wrap(signer.publicKey()), ByteBuffer.wrap(signer.sign(purpose.before(bytes))));
@@ -59,7 +61,7 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
 
     /** Returns the content's fields. @throws MalformedException unless that very key signed them for this purpose */
     <T> T open(Purpose purpose, NodeId signer, Function<ByteCursor, T> fields) {
-        if (!NodeId.ofPublicKey(Frame.copy(publicKey)).equals(signer) || !verifies(purpose)) {
+        if (!isBy(signer, purpose)) {
             throw new MalformedException(
                     "the " + purpose.name().toLowerCase(Locale.ROOT) + " is not signed by " + signer.toShortHex());
         }
@@ -68,6 +70,11 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
         } catch (IllegalArgumentException outOfBounds) {
             throw new MalformedException(String.valueOf(outOfBounds.getMessage()), outOfBounds);
         }
+    }
+
+    /** Whether that very key signed the content for this purpose. */
+    public boolean isBy(NodeId signer, Purpose purpose) {
+        return NodeId.ofPublicKey(Frame.copy(publicKey)).equals(signer) && verifies(purpose);
     }
 
     private boolean verifies(Purpose purpose) {

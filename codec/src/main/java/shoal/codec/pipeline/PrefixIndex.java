@@ -54,7 +54,7 @@ final class PrefixIndex {
     }
 
     private static int reusable(Sequence holder, Sequence wanted) {
-        if (holder.putBack || !holder.isRefilled()) {
+        if (holder.putBack || !holder.isRefilled() || wanted.transcribed && !holder.transcribed) {
             return 0;
         }
         int common = holder.commonPrefix(wanted);

@@ -372,6 +372,19 @@ final class Residents {
         }
     }
 
+    /** Nobody begins as a copy of a sequence that is over by now. */
+    void dropKept() {
+        for (Sequence sequence : ending) {
+            sequence.whole = false;
+            index.forget(sequence);
+        }
+        kept.all().forEach(index::forget);
+        boolean more = true;
+        while (more) {
+            more = evict(null);
+        }
+    }
+
     /** Sequences that the stages may forget; each is told once. */
     List<Long> takeReleased() {
         if (released.isEmpty()) {

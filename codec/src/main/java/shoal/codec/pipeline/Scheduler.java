@@ -173,6 +173,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public sealed interface Input {
         record Submit(Request request) implements Input {}
 
+        /** A request whose every row the stages must have seen: it takes up no copies, and shares a prefix only with its like. */
+        record SubmitTranscribed(Request request) implements Input {}
+
+        /** What is kept of generations that are over may be wrong. */
+        record DropKept() implements Input {}
+
         /**
          * Stages are ready under a newer epoch.
          *
@@ -399,7 +405,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         news.clear();
         runAhead.at(nowNanos);
         switch (input) {
-            case Input.Submit(Request request) -> submit(request, nowNanos);
+            case Input.Submit(Request request) -> submit(request, false, nowNanos);
+            case Input.SubmitTranscribed(Request request) -> submit(request, true, nowNanos);
+            case Input.DropKept() -> residents.dropKept();
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
             case Input.Done(Frame.TokensSampled result) -> done(result, nowNanos);
@@ -458,12 +466,13 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     // ---------------------------------------------------------------------------------------- generations
 
-    private void submit(Request request, long nowNanos) {
+    private void submit(Request request, boolean transcribed, long nowNanos) {
 
         if (sequences.isEmpty() && state != State.RUNNING) {
             waitFrom(nowNanos);
         }
         var sequence = new Sequence(request);
+        sequence.transcribed = transcribed;
         sequences.put(request.session(), sequence);
         residents.queue.add(sequence);
         if (state == State.RUNNING && residents.queue.size() > settings.maxQueued()) {
@@ -581,7 +590,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 continue;
             }
             for (int stage : fresh) {
-                CopiedPages sent = copies.get(stage);
+                CopiedPages sent = sequence.transcribed ? null : copies.get(stage);
                 sequence.copied(
                         stage,
                         sent == null ? 0 : sent.worthTaking(sequence.id(), cost),

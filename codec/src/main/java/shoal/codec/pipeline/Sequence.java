@@ -76,6 +76,9 @@ final class Sequence {
     int children;
 
     boolean active;
+
+    /** As {@link Scheduler.Input.SubmitTranscribed}. */
+    boolean transcribed;
     /** Nothing more is computed: it waits for what is under way, then its pages go. */
     boolean over;
     /** Its pages are wanted by others. */

@@ -222,6 +222,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 tend();
             }
             case UpkeepInput.Slow(NodeId node) -> slow(node);
+            case UpkeepInput.Doubted(NodeId node, String why) -> doubted(node, why);
             case UpkeepInput.Faulty(Epoch epoch) -> faulty(epoch);
             case UpkeepInput.HeardOf(Epoch other) -> {
                 if (other.compareTo(nextEpoch) >= 0 && other.number() < MAX_HEARD_EPOCH) {
@@ -366,6 +367,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         } else {
             improvementDue = true;
             tend();
+        }
+    }
+
+    private void doubted(NodeId node, String why) {
+        Way way = serving;
+        if (way != null && job == null && way.runsOn(node)) {
+            List<NodeId> others = holdings().standing().computingWithout(Set.of(node));
+            if (others != null) {
+                move(way.cut(), others, "node " + node.toShortHex() + " is in doubt: " + why);
+            }
         }
     }
 

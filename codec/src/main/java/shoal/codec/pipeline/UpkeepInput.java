@@ -36,6 +36,9 @@ public sealed interface UpkeepInput {
     /** A node computes much slower than it did. */
     record Slow(NodeId node) implements UpkeepInput {}
 
+    /** A node may be at fault for a failed check, though nothing is proven. A spare takes its place, if there is one. */
+    record Doubted(NodeId node, String why) implements UpkeepInput {}
+
     /** A way does not work, though no node is known to be lost. */
     record Faulty(Epoch epoch) implements UpkeepInput {}
 

@@ -19,7 +19,9 @@ public enum Feature {
     /** The sender takes {@link StreamKind#RELAY}. */
     RELAY(StreamKind.RELAY),
     /** The sender knows {@link StreamKind#PREFIX} and {@link StreamKind#PREFILL}; it may still refuse them. */
-    PREFIXES(null);
+    PREFIXES(null),
+    /** The sender takes {@link StreamKind#AUDIT}; a coordinator also gives receipts. */
+    AUDIT(null);
 
     private final @Nullable StreamKind stream;
 

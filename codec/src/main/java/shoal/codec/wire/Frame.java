@@ -1460,6 +1460,44 @@ public sealed interface Frame {
         }
     }
 
+    // ------------------------------------------------------------------------------------------------ AUDIT
+
+    /** A question or an answer about a stage's work, as {@code shoal.codec.audit.AuditCodec} writes it. */
+    record Audit(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 16 << 20;
+
+        public Audit {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.AUDIT;
+        }
+    }
+
+    /** The {@link Generate} that follows on this stream is to get a {@link Receipt} before its {@link GenerationDone}. */
+    record WantReceipt() implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.WANT_RECEIPT;
+        }
+    }
+
+    /** An answer's signed receipt, as the JSON that {@code shoal verify} reads. */
+    record Receipt(String json) implements Frame {
+        public static final int MAX_BYTES = 64 << 20;
+
+        public Receipt {
+            requireText("receipt", json, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.RECEIPT;
+        }
+    }
+
     // ---------------------------------------------------------------------------------------------- COMMAND
 
     /** A request, its reply, or a broadcast, as the event bus would carry it. */

@@ -415,6 +415,9 @@ public final class FrameDecoder {
                         readRoster(c));
             case ROSTER -> readRoster(c);
             case ORDER -> new Frame.Order(c.readText("order", Frame.Order.MAX_BYTES));
+            case AUDIT -> new Frame.Audit(c.readSlice("message", c.remaining()));
+            case WANT_RECEIPT -> new Frame.WantReceipt();
+            case RECEIPT -> new Frame.Receipt(c.readText("receipt", Frame.Receipt.MAX_BYTES));
             case RELAY_REGISTER -> new Frame.RelayRegister(c.readHash("salt"));
             case RELAY_REGISTERED -> new Frame.RelayRegistered(c.readLong("ticket"), c.readHash("key"));
             case RELAY_CHECK -> new Frame.RelayCheck(c.readLong("nonce"), readFlag(c, "knock"));
@@ -524,7 +527,8 @@ public final class FrameDecoder {
         return new SamplingValues(values);
     }
 
-    private static Sampling readSampling(ByteCursor c) {
+    /** Reads what {@link FrameEncoder#putSampling} wrote. */
+    public static Sampling readSampling(ByteCursor c) {
         float temperature = readFloat(c, "temperature");
         int topK = (int) c.readVarint("top-k", 0, Sampling.MAX_TOP_K);
         float topP = readFloat(c, "top-p");

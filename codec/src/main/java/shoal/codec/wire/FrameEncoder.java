@@ -52,6 +52,7 @@ public final class FrameEncoder {
             case Frame.PictureVectors vectors -> vectors.values();
             case Frame.PictureRows rows -> rows.values();
             case Frame.DoorBytes more -> more.bytes();
+            case Frame.Audit audit -> audit.message();
             default -> null;
         };
     }
@@ -285,6 +286,8 @@ public final class FrameEncoder {
             case Frame.Admitted f -> writeFields(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
             case Frame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
             case Frame.Order f -> w.putText(f.json());
+            case Frame.Audit _, Frame.WantReceipt _ -> {}
+            case Frame.Receipt f -> w.putText(f.json());
             case Frame.RelayRegister f -> w.putHash(f.salt());
             case Frame.RelayRegistered f -> w.putLong(f.ticket()).putHash(f.key());
             case Frame.RelayCheck f -> w.putLong(f.nonce()).putByte(f.knock() ? 1 : 0);
@@ -399,7 +402,8 @@ public final class FrameEncoder {
         }
     }
 
-    private static void putSampling(ByteWriter w, Sampling sampling) {
+    /** Also the form in which sampling settings are hashed and signed. */
+    public static void putSampling(ByteWriter w, Sampling sampling) {
         putFloat(w, sampling.temperature());
         w.putVarint(sampling.topK());
         putFloat(w, sampling.topP());

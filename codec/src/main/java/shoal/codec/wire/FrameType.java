@@ -90,6 +90,10 @@ public enum FrameType {
     ADMITTED(0xa2, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 2048),
     ROSTER(0xa3, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 16),
     ORDER(0xa4, StreamKind.MEMBERS, Frame.Order.MAX_BYTES + 8),
+    AUDIT(0xd8, StreamKind.AUDIT, Frame.Audit.MAX_BYTES),
+    WANT_RECEIPT(0xd9, StreamKind.GENERATE, 0),
+    RECEIPT(0xda, StreamKind.GENERATE, Frame.Receipt.MAX_BYTES + 8),
+
     DIAL_BACK(0x80, StreamKind.REACH, 512),
     DIALED_BACK(0x81, StreamKind.REACH, 2 * 1024),
 

@@ -30,7 +30,7 @@ public enum Right {
             case DHT, PIECES, PUSH -> FILES;
             case PREFILL, GENERATE, DOOR, WAKE -> ASK;
             case STAGE, COMMAND -> COMPUTE;
-            case PREFIX, WATCH, JOURNAL, PICTURE, REACH -> COORDINATE;
+            case PREFIX, WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
         };
     }
 
@@ -41,7 +41,7 @@ public enum Right {
             case DHT, PIECES, PUSH, REACH -> FILES;
             case PREFIX -> COMPUTE;
             case PREFILL -> ASK; // A machine that only asks passes the question on.
-            case STAGE, COMMAND, WATCH, PICTURE, WAKE -> COMPUTE;
+            case STAGE, COMMAND, WATCH, PICTURE, WAKE, AUDIT -> COMPUTE;
             case GENERATE, DOOR, JOURNAL -> COORDINATE;
         };
     }

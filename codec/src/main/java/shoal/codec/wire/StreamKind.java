@@ -36,6 +36,8 @@ public enum StreamKind {
     WAKE(14),
     /** A coordinator has nodes find, lend, restore and keep the state of a prompt's beginning. */
     PREFIX(16),
+    /** A coordinator has stages sign their work and other nodes recompute it; one question a stream. */
+    AUDIT(17),
     /** A machine has another one read a prompt, and gets its keys and values. */
     PREFILL(18);
 

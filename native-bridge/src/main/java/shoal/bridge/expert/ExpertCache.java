@@ -69,6 +69,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     private long misses;
     private long prefetchHits;
     private long computedElsewhere;
+    private volatile boolean computesAllHere;
     private long loadedBytes;
     private long wastedBytes;
     private long waitNanos;
@@ -257,7 +258,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     public @Nullable CompletableFuture<float[]> computeElsewhere(
             int layer, int expert, int tokens, Supplier<float[]> inputs) {
         CachedExpert wanted = layer(layer)[expert];
-        if (locked(() -> wanted.state != State.ABSENT)) {
+        if (computesAllHere || locked(() -> wanted.state != State.ABSENT)) {
             return null;
         }
         CompletableFuture<float[]> result = source.compute(wanted.id, tokens, inputs);
@@ -265,6 +266,11 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
             locked(() -> computedElsewhere++);
         }
         return result;
+    }
+
+    /** From now on no other node computes an expert: this one signs its results, and would answer for the other's lie. */
+    public void computeAllHere() {
+        computesAllHere = true;
     }
 
     /** Runs a batch on this thread, and tells a watcher of its long waits. */

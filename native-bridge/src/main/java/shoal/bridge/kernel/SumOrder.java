@@ -23,6 +23,12 @@ package shoal.bridge.kernel;
 public final class SumOrder {
     public static final int LANES = 16;
 
+    /**
+     * Nodes that name this order compute the same bits, and audits convict one that does not. So the name must change with any bit of any
+     * result: of this order, of an architecture, or of the sampler.
+     */
+    public static final String NAME = "lanes-16, constants scaled first, powers of two for 256";
+
     private SumOrder() {}
 
     /** Adds 16 lanes from offset on, as a tree. */

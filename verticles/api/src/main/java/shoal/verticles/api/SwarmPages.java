@@ -1,12 +1,15 @@
 package shoal.verticles.api;
 
 import io.vertx.ext.web.RoutingContext;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.audit.Verdict;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
+import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -68,7 +71,25 @@ final class SwarmPages {
                             .put("way", link.way())
                             .put("why", link.why()));
         }
+        audits(all.putObject("audits"), state.audits());
         return all;
+    }
+
+    private static void audits(ObjectNode json, Local.AuditState audits) {
+        ArrayNode liars = json.put("percent", audits.percent())
+                .put("checkpoints", audits.checkpoints())
+                .put("confirmed", audits.confirmed())
+                .put("redone", audits.redos())
+                .putArray("liars");
+        for (Verdict verdict : audits.liars()) {
+            liars.addObject()
+                    .put("id", verdict.node().toHex())
+                    .put("charge", verdict.charge())
+                    .put("time", Instant.ofEpochSecond(verdict.epochSeconds()).toString())
+                    .put("judge", verdict.judge().toHex())
+                    .put("evidence", verdict.evidence())
+                    .set("verdict", ProofJson.write(verdict));
+        }
     }
 
     static ObjectNode plan(Local.PlanTold plan) {

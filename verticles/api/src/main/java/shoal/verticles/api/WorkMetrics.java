@@ -37,6 +37,7 @@ final class WorkMetrics {
         head(text, "shoal_accepted_tokens_total", "counter", "Guessed tokens that were right");
         models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
         experts(text, work);
+        audits(text, work.audits());
         return text.toString();
     }
 
@@ -76,6 +77,34 @@ final class WorkMetrics {
                     metric,
                     stage -> value.apply(Objects.requireNonNullElse(stage.experts(), ExpertCounts.NONE)));
         }
+    }
+
+    private static void audits(StringBuilder text, Local.AuditState audits) {
+        counter(
+                text,
+                "shoal_audit_checkpoints_total",
+                "Checkpoints at which all stages signed and agreed",
+                audits.checkpoints());
+        counter(
+                text,
+                "shoal_audit_confirmed_total",
+                "Claims of stages that an audit has confirmed",
+                audits.confirmed());
+        counter(
+                text,
+                "shoal_audit_positions_total",
+                "Positions that audits have recomputed, each stage counted",
+                audits.positions());
+        counter(text, "shoal_audit_redone_total", "How often an answer was redone after a checkpoint", audits.redos());
+        head(text, "shoal_audit_liar", "gauge", "1 for each node that is barred for a false result");
+        audits.liars()
+                .forEach(verdict -> line(
+                        text, "shoal_audit_liar{node=\"%s\"} 1", verdict.node().toHex()));
+    }
+
+    private static void counter(StringBuilder text, String metric, String help, long value) {
+        head(text, metric, "counter", help);
+        line(text, "%s %d", metric, value);
     }
 
     private static void models(

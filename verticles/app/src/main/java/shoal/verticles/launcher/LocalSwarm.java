@@ -6,12 +6,16 @@ import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
@@ -28,6 +32,7 @@ public final class LocalSwarm implements AutoCloseable {
     private final String software;
     private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
     private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
+    private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
     private final @Nullable SwarmBook book;
     private @Nullable Endpoint bootstrap;
 
@@ -79,6 +84,7 @@ public final class LocalSwarm implements AutoCloseable {
             process.fetchThrough(node);
         }
         process.beforeVerticles(listener);
+        process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
         running.put(process, Thread.ofPlatform().name(name).start(() -> {
             try {
                 process.run(false);
@@ -94,6 +100,11 @@ public final class LocalSwarm implements AutoCloseable {
             bootstrap = RunningNote.read(store).orElseThrow().quic();
         }
         return process;
+    }
+
+    /** Lets a bench stand between the role that will be started under this name and its kernels. */
+    public void aroundKernels(String name, UnaryOperator<Kernels> decorator) {
+        aroundKernels.put(name, decorator);
     }
 
     /** The rendezvous' address, by which further nodes join. */

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
+import shoal.bridge.kernel.Kernels;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
@@ -76,6 +77,7 @@ public final class RoleProcess {
     private volatile @Nullable Running running;
     private Consumer<CommandBus> beforeVerticles = _ -> {};
     private UnaryOperator<Peers> aroundComputing = UnaryOperator.identity();
+    private UnaryOperator<Kernels> aroundKernels = UnaryOperator.identity();
     private @Nullable CommandBus lender;
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
@@ -210,6 +212,11 @@ public final class RoleProcess {
         aroundComputing = decorator;
     }
 
+    /** Lets a test or a bench stand between this role and its kernels. Call it before {@link #run}. */
+    void aroundKernels(UnaryOperator<Kernels> decorator) {
+        aroundKernels = decorator;
+    }
+
     CompletableFuture<Boolean> ready() {
         return ready;
     }
@@ -258,7 +265,7 @@ public final class RoleProcess {
         opened.limit(profile.store().quotaBytes());
         store = opened;
         if (role == Role.NODE && (book == null || book.right().includes(Right.COMPUTE))) {
-            host = new StageHost(profile.compute(), directory);
+            host = new StageHost(profile.compute(), directory, aroundKernels);
             loadPinnedShard(opened, host);
         }
         // A member knows its swarm already, and must start while the owner's machine is off.
@@ -295,7 +302,7 @@ public final class RoleProcess {
                 role == Role.RENDEZVOUS && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
         tracker = own;
         var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, lender);
-        verticles.all(aroundComputing.apply(quic)).forEach(now::deploy);
+        verticles.all(aroundComputing.apply(quic), aroundKernels).forEach(now::deploy);
         if (own != null) {
             LOG.info("{}", own.describe());
             tellLinks(link -> LOG.info("[TORRENT] {}  {}", link.label(), link.toMagnet()));

@@ -8,14 +8,17 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
+import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.command.CommandVerticle;
@@ -69,10 +72,13 @@ record RoleVerticles(
     private static final int MIN_KEY_LENGTH = 16;
 
     /** In the order in which they start. @param computing the network as the stage and the projector see it */
-    List<Deployable> all(Peers computing) throws IOException {
+    List<Deployable> all(Peers computing, UnaryOperator<Kernels> aroundKernels) throws IOException {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
         all.add(new WakeVerticle(quic, bus, profile, role));
+        if (role == Role.COORDINATOR || stages != null) {
+            all.add(new AuditVerticle(quic, bus, profile, files, aroundKernels));
+        }
         all.add(new DhtVerticle(
                         quic,
                         bus,

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
@@ -59,6 +61,11 @@ final class SmallSwarm implements AutoCloseable {
     /** Every frame that came to a node's stage or projector, by the node's name. */
     final Map<String, Queue<Frame>> received = new ConcurrentHashMap<>();
 
+    /** Sees each such frame before the node does. */
+    volatile Consumer<Frame> onFrame = _ -> {};
+
+    private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
+    private final Map<String, java.util.concurrent.Future<?>> runs = new HashMap<>();
     private final Path directory;
     private final String cluster = "cluster.name=small-" + UUID.randomUUID();
     private final Map<String, RoleProcess> processes = new LinkedHashMap<>();
@@ -114,16 +121,17 @@ final class SmallSwarm implements AutoCloseable {
         var process = new RoleProcess(reader.read(), role, "test", false);
         Queue<Frame> frames = received.computeIfAbsent(name, _ -> new ConcurrentLinkedQueue<>());
         process.aroundComputing(peers -> recording(peers, frames));
+        process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
         processes.put(name, process);
-        threads.submit(() -> {
+        runs.put(name, threads.submit(() -> {
             process.run(false);
             return null;
-        });
+        }));
         process.awaitReady(Duration.ofSeconds(60));
     }
 
     @SuppressWarnings("unchecked")
-    private static Peers recording(Peers peers, Queue<Frame> frames) {
+    private Peers recording(Peers peers, Queue<Frame> frames) {
         return intercepting(
                 Peers.class,
                 peers,
@@ -132,6 +140,7 @@ final class SmallSwarm implements AutoCloseable {
                         .accept(intercepting(
                                 FrameStream.class, stream, "onFrame", onFrame -> (Consumer<Frame>) frame -> {
                                     frames.add(frame);
+                                    this.onFrame.accept(frame);
                                     ((Consumer<Frame>) onFrame).accept(frame);
                                 })));
     }
@@ -146,6 +155,21 @@ final class SmallSwarm implements AutoCloseable {
                     Object result = method.invoke(target, arguments);
                     return result == target ? proxy : result;
                 }));
+    }
+
+    /** The first decorator that is given for a name counts. */
+    void aroundKernels(String name, UnaryOperator<Kernels> decorator) {
+        aroundKernels.putIfAbsent(name, decorator);
+    }
+
+    CommandBus bus(String name) {
+        return processes.get(name).running().bus();
+    }
+
+    /** Ends a role, and waits until its store is free. */
+    void stop(String name) throws Exception {
+        end(name);
+        runs.remove(name).get();
     }
 
     void end(String name) {
@@ -183,7 +207,7 @@ final class SmallSwarm implements AutoCloseable {
         }
     }
 
-    private Endpoint address(String name) throws IOException {
+    Endpoint address(String name) throws IOException {
         return RunningNote.read(directory.resolve(name)).orElseThrow().quic();
     }
 

@@ -3,6 +3,8 @@ package shoal.verticles.bus;
 import java.util.List;
 import shoal.bridge.prefix.StageSessions;
 import shoal.bridge.prefix.WholeModel;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.SignedClaim;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -99,6 +101,15 @@ public final class Addresses {
 
     /** The inference stage answers. */
     public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
+
+    /** The inference stage answers. */
+    public static final Ask<Local.AskWitness, AuditMessage> WITNESS = new Ask<>("local.witness");
+
+    /** The audit verticle answers with this machine's own claim. */
+    public static final Ask<AuditMessage.Recompute, SignedClaim> RECOMPUTE = new Ask<>("local.recompute");
+
+    /** The audit verticle publishes it; the coordinator listens. */
+    public static final Topic<Local.VerdictsHeard> VERDICTS = new Topic<>("local.verdicts");
 
     /** The inference stage answers whether the stage was open. */
     public static final Ask<Local.CloseStage, Boolean> CLOSE_STAGE = new Ask<>("local.close-stage");

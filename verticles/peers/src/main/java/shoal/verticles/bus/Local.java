@@ -12,6 +12,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.Verdict;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -326,6 +328,8 @@ public sealed interface Local {
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
      * @param user who asks: generations of one user share what others leave
      * @param form how it is told to its client, for another coordinator that may go on with it; null if none should
+     * @param streamed whether the client sees tokens before the last one
+     * @param receipt whether the end is to have one
      */
     record StartGeneration(
             String id,
@@ -337,7 +341,9 @@ public sealed interface Local {
             boolean chances,
             boolean scorePrompt,
             String user,
-            @Nullable String form)
+            @Nullable String form,
+            boolean streamed,
+            boolean receipt)
             implements Local {}
 
     /** An answer that another coordinator began is told here, from its first token on. @param form as it was begun with */
@@ -448,6 +454,7 @@ public sealed interface Local {
          * @param stages that computed the last token
          * @param recoveries how often other machines took over for one that was lost
          * @param exact whether all machines that computed for it compute the same bits
+         * @param receipt signed, as JSON; null unless it was asked for
          */
         record Ended(
                 List<ReplyEvent> events,
@@ -459,8 +466,35 @@ public sealed interface Local {
                 long totalMicros,
                 List<StageRun> stages,
                 int recoveries,
-                boolean exact)
-                implements GenerationNews {}
+                boolean exact,
+                @Nullable String receipt)
+                implements GenerationNews {
+            /** Without a receipt. */
+            public Ended(
+                    List<ReplyEvent> events,
+                    boolean stopped,
+                    @Nullable String stopText,
+                    int tokens,
+                    int cachedTokens,
+                    long firstTokenMicros,
+                    long totalMicros,
+                    List<StageRun> stages,
+                    int recoveries,
+                    boolean exact) {
+                this(
+                        events,
+                        stopped,
+                        stopText,
+                        tokens,
+                        cachedTokens,
+                        firstTokenMicros,
+                        totalMicros,
+                        stages,
+                        recoveries,
+                        exact,
+                        null);
+            }
+        }
 
         record Broken(ErrorCode code, String message) implements GenerationNews, Admission, EmbedOutcome {}
     }
@@ -487,7 +521,8 @@ public sealed interface Local {
             String trouble,
             int generations,
             List<NodeState> nodes,
-            boolean waitsForNodes)
+            boolean waitsForNodes,
+            AuditState audits)
             implements Local {
         public SwarmState(
                 @Nullable String model,
@@ -497,7 +532,7 @@ public sealed interface Local {
                 String trouble,
                 int generations,
                 List<NodeState> nodes) {
-            this(model, facts, ready, accepting, trouble, generations, nodes, false);
+            this(model, facts, ready, accepting, trouble, generations, nodes, false, AuditState.NONE);
         }
     }
 
@@ -524,11 +559,30 @@ public sealed interface Local {
             List<LayerRange> stages,
             List<Result.Link> links) {}
 
+    /** A coordinator's question for a stage's transcripts. */
+    record AskWitness(NodeId from, AuditMessage question) implements Local {}
+
+    /** All verdicts of another coordinator that stand. */
+    record VerdictsHeard(NodeId judge, List<Verdict> verdicts) implements Local {}
+
+    /**
+     * What audits have done since the coordinator started.
+     *
+     * @param percent as {@code audit.percent}
+     * @param checkpoints that have passed
+     * @param confirmed claims of stages that an audit has confirmed
+     * @param positions that were recomputed, each stage counted
+     * @param redos how often an answer was redone
+     */
+    record AuditState(int percent, long checkpoints, long confirmed, long positions, long redos, List<Verdict> liars) {
+        public static final AuditState NONE = new AuditState(0, 0, 0, 0, 0, List.of());
+    }
+
     /** What have stages and the ways between them done so far? */
     record AskWork() implements Local {}
 
     /** Of each model that is served. */
-    record Work(List<ModelWork> models) implements Local {}
+    record Work(List<ModelWork> models, AuditState audits) implements Local {}
 
     /**
      * What one model's stages were measured to take.

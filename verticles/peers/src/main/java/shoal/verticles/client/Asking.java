@@ -14,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
@@ -58,6 +59,7 @@ final class Asking {
     private long heardNanos = System.nanoTime();
     private int turn;
     private boolean hasWoken;
+    private boolean wantsReceipt;
     private String waitingReason = "";
 
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
@@ -97,6 +99,11 @@ final class Asking {
         whole.future().onComplete(_ -> vertx.cancelTimer(timer));
         coordinators.forEach(each -> others.add(() -> endpoint.connect(each)));
         askFirst(coordinators, 0);
+    }
+
+    /** Call it before {@link #begin}. */
+    void wantReceipt(boolean wanted) {
+        wantsReceipt = wanted;
     }
 
     void withdraw() {
@@ -234,6 +241,7 @@ final class Asking {
         private final Other other;
         private final Consumer<PeerRefusedException> refused;
         private Frame.@Nullable GenerationStarted begun;
+        private @Nullable String receipt;
         private int told;
         private boolean askingWhy;
 
@@ -248,6 +256,13 @@ final class Asking {
             stream.onFrame(this::hear);
             stream.onClose(
                     () -> gone(ErrorCode.LOST, stream.peer() + " went away before the answer was whole. Ask again."));
+            if (wantsReceipt && !stream.peer().has(Feature.AUDIT)) {
+                gone(ErrorCode.UNSUPPORTED, stream.peer() + " is too old to give receipts. Update Shoal there.");
+                return;
+            }
+            if (wantsReceipt) {
+                stream.send(new Frame.WantReceipt());
+            }
             stream.send(request).onSuccess(_ -> stream.end());
         }
 
@@ -290,6 +305,7 @@ final class Asking {
                         tell(piece.token(), piece.text());
                     }
                 }
+                case Frame.Receipt(String json) -> receipt = json;
                 case Frame.GenerationDone done -> done(done);
                 case Frame.Refused(ErrorCode code, String message) -> {
                     if (this == telling && pieces.isEmpty()) {
@@ -347,7 +363,8 @@ final class Asking {
                     text.toString(),
                     done.stopped(),
                     done.firstTokenMicros(),
-                    done.totalMicros()));
+                    done.totalMicros(),
+                    receipt));
         }
 
         private void gone(ErrorCode code, String message) {

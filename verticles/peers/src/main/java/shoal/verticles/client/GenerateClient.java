@@ -21,6 +21,7 @@ public final class GenerateClient implements AutoCloseable {
 
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final QuicEndpoint endpoint;
+    private boolean wantsReceipts;
 
     /** @param secret of the coordinator's cluster, or null if it has none */
     public GenerateClient(@Nullable ClusterSecret secret, String software) {
@@ -30,7 +31,7 @@ public final class GenerateClient implements AutoCloseable {
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL)));
     }
 
-    /** A whole answer. @param pieces what came with each token */
+    /** A whole answer. @param pieces what came with each token @param receipt as JSON; null unless it was asked for */
     public record Answer(
             List<Integer> promptTokens,
             List<Frame.StageEntry> stages,
@@ -39,7 +40,8 @@ public final class GenerateClient implements AutoCloseable {
             String text,
             Frame.StopReason stopped,
             long firstTokenMicros,
-            long totalMicros) {
+            long totalMicros,
+            @Nullable String receipt) {
         /** Tokens behind the first, per second; 0 for less than two. */
         public double tokensPerSecond() {
             long micros = totalMicros - firstTokenMicros;
@@ -70,8 +72,14 @@ public final class GenerateClient implements AutoCloseable {
             @Nullable SamplingValues chosen,
             Consumer<String> heard) {
         var asking = new Asking(vertx, endpoint, request, chosen, (_, text) -> heard.accept(text));
+        asking.wantReceipt(wantsReceipts);
         vertx.runOnContext(_ -> asking.begin(coordinators));
         return Blocking.await(asking.whole());
+    }
+
+    /** From now on each answer has a receipt, or fails. */
+    public void askForReceipts() {
+        wantsReceipts = true;
     }
 
     public interface Listener {

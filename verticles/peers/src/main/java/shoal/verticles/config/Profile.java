@@ -45,6 +45,7 @@ public record Profile(
         Wake wake,
         Prefix prefix,
         Prefill prefill,
+        Audit audit,
         Log log) {
 
     public record Quic(String host, int port, List<String> advertise) {
@@ -340,6 +341,13 @@ public record Profile(
             long quotaBytes, int minTokens, @Nullable String madeDirectory) {}
 
     public record Prefill(boolean serve) {}
+
+    public record Audit(int percent, int tokens, boolean hold, boolean byCoordinator, long logBytes, long cacheBytes) {
+        /** Tokens that are held back for audits would be no better for it unless all were audited. */
+        public int effectivePercent() {
+            return hold ? 100 : percent;
+        }
+    }
 
     public record Relay(
             List<String> use,

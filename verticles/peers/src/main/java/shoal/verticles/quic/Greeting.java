@@ -29,6 +29,7 @@ import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.peer.Admission;
@@ -255,6 +256,10 @@ final class Greeting {
         var features = new ArrayList<>(Feature.of(endpoint.takenKinds()));
         features.add(
                 Feature.PREFIXES.text()); // Connections are made before the verticles that take these streams start.
+        if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
+            // A connection may be older than the verticle that takes the streams, and its node would never be audited.
+            features.add(Feature.AUDIT.text());
+        }
         if (guest) {
             features.add(Feature.GUEST.text());
         }

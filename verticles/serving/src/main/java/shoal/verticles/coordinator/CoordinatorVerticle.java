@@ -70,7 +70,8 @@ public final class CoordinatorVerticle extends VerticleBase {
                         : Future.succeededFuture(swarmState(List.of())));
         bus.answerLocally(
                 Addresses.WORK,
-                _ -> Future.succeededFuture(new Local.Work(upkeep.generations().work())));
+                _ -> Future.succeededFuture(new Local.Work(
+                        upkeep.generations().work(), upkeep.audits().state())));
         upkeep.generations().answerForGatekeeper(bus, () -> serving().model());
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(Addresses.PROOF, wish -> {
@@ -248,6 +249,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 ready ? "" : notReady(),
                 upkeep.generations().running(),
                 machines,
-                upkeep.waitsForNodes());
+                upkeep.waitsForNodes(),
+                upkeep.audits().state());
     }
 }

@@ -65,6 +65,7 @@ final class Generations implements Served.Wires {
     private final Gatekeeping gatekeeping;
     private Course course = new Course() {};
     private @Nullable DraftModel draft;
+    private @Nullable Audits audits;
     private int term = 1;
     private int stagesContext = Integer.MAX_VALUE;
 
@@ -77,8 +78,41 @@ final class Generations implements Served.Wires {
         default void outranked(int by) {}
     }
 
+    /** Whom a generation is for. */
+    enum Audience {
+        /** The coordinator itself, as for a canary; nothing is audited then. */
+        NONE,
+        WHOLE,
+        STREAM,
+        WHOLE_WITH_RECEIPT,
+        STREAM_WITH_RECEIPT;
+
+        static Audience of(boolean streams, boolean receipt) {
+            return streams ? receipt ? STREAM_WITH_RECEIPT : STREAM : receipt ? WHOLE_WITH_RECEIPT : WHOLE;
+        }
+
+        boolean streams() {
+            return this == STREAM || this == STREAM_WITH_RECEIPT;
+        }
+
+        boolean wantsReceipt() {
+            return this == WHOLE_WITH_RECEIPT || this == STREAM_WITH_RECEIPT;
+        }
+    }
+
     /** Who hears a generation. */
     interface Listener {
+        default Audience audience() {
+            return Audience.NONE;
+        }
+
+        /** As {@link Scheduler.Input.SubmitTranscribed}. */
+        default boolean isTranscribed() {
+            return false;
+        }
+
+        /** Comes just before {@link #finished}, if the audience wants one. */
+        default void receipt(String json) {}
         /** Whether it wants the log probabilities of the prompt's tokens. */
         default boolean wantsScores() {
             return false;
@@ -150,6 +184,22 @@ final class Generations implements Served.Wires {
         if (draft != null) {
             draft.close();
         }
+    }
+
+    void auditWith(Audits given) {
+        audits = given;
+    }
+
+    /** Null unless the model is served here. */
+    @Nullable Served served(Model model) {
+        return models.get(model.name());
+    }
+
+    /** As {@link #suspend(Pipeline, String)}, for whatever runs on a node. */
+    void suspend(NodeId node, String message) {
+        models.values().stream()
+                .filter(served -> served.pipeline().runsOn(node))
+                .forEach(served -> served.lost(message));
     }
 
     void listen(Course listener) {
@@ -244,6 +294,9 @@ final class Generations implements Served.Wires {
                 listener.wantsScores(),
                 listener.allowsDrafts(),
                 pictures == null ? List.of() : pictures.spans());
+        if (audits != null && audits.begin(model, request, listener)) {
+            return id;
+        }
         Served served = models.get(model.name());
         if (served != null && through.epoch().compareTo(served.pipeline().epoch()) <= 0) {
             gatekeeping.begins(served, request);
@@ -372,7 +425,8 @@ final class Generations implements Served.Wires {
     /** Who stands by for each stage of what a model runs through, null for nobody. */
     void standBy(Model model, List<@Nullable Contact> spares) {
         Served served = models.get(model.name());
-        if (served != null) {
+        // An audited sequence takes up no copies.
+        if (served != null && (audits == null || !audits.isOn())) {
             served.standBy(spares);
         }
     }
@@ -391,6 +445,9 @@ final class Generations implements Served.Wires {
 
     /** Nobody wants the rest. */
     void cancel(long id) {
+        if (audits != null) {
+            audits.cancel(id);
+        }
         for (Served served : all()) {
             if (served.has(id)) {
                 served.cancel(id);
@@ -409,6 +466,11 @@ final class Generations implements Served.Wires {
     @Override
     public Future<Result.TaskAccepted> ask(Pipeline.Hop hop, Command.ExecuteTask task) {
         return commands.ask(hop.node().id(), task, Result.TaskAccepted.class, ASK_TIMEOUT);
+    }
+
+    @Override
+    public Future<?> joined(long number, Pipeline now) {
+        return audits == null ? Future.succeededFuture() : audits.joined(number, now);
     }
 
     @Override

@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +48,7 @@ final class Members {
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
     private final Set<NodeId> asking = new HashSet<>();
     private NodeNeeds needs = NodeNeeds.NONE;
+    private Predicate<NodeId> barred = _ -> false;
     private boolean discovering;
 
     interface Listener {
@@ -112,7 +114,7 @@ final class Members {
 
     /** Asks a node what it can do, and counts on it from then on. */
     Future<Void> ask(NodeId id, String how) {
-        if (!asking.add(id)) {
+        if (barred.test(id) || !asking.add(id)) {
             return Future.succeededFuture();
         }
         Promise<Void> done = Promise.promise();
@@ -121,7 +123,7 @@ final class Members {
                     asking.remove(id);
                     if (answer.failed()) {
                         LOG.debug("{}", answer.cause().getMessage());
-                    } else if (answer.result().role().equals(Role.NODE.text())) {
+                    } else if (answer.result().role().equals(Role.NODE.text()) && !barred.test(id)) {
                         known.put(id, answer.result());
                         watch.over(answer.result().contact());
                         bus.tell(
@@ -152,6 +154,15 @@ final class Members {
                     .andThen(_ -> listener.described(id)));
         }
         return Future.join(answers).transform(_ -> Future.succeededFuture());
+    }
+
+    /** These are not counted on, however often they come. */
+    void bar(Predicate<NodeId> isBarred) {
+        barred = isBarred;
+    }
+
+    boolean isBarred(NodeId id) {
+        return barred.test(id);
     }
 
     void gone(NodeId id) {

@@ -1,6 +1,7 @@
 package shoal.verticles.coordinator;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -171,6 +172,15 @@ record Model(
 
     long expertBytes(LayerRange layers) {
         return experts().within(layers).totalBytes();
+    }
+
+    /** Of the file that has the shard. */
+    String fileName(ModelManifest.Shard shard) {
+        return whole == null ? shard.name() : whole.name();
+    }
+
+    String text(List<Integer> tokens) {
+        return new String(tokenized(tokens).bytes(), StandardCharsets.UTF_8);
     }
 
     boolean isUnsplit() {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -129,7 +130,12 @@ final class Requests {
     }
 
     private void serve(FrameStream stream) {
+        var receipt = new AtomicBoolean();
         stream.onFrame(frame -> {
+            if (frame instanceof Frame.WantReceipt) {
+                receipt.set(true);
+                return;
+            }
             if (frame instanceof Frame.AskSampling) {
                 tellSampling(stream);
                 return;
@@ -172,7 +178,7 @@ final class Requests {
                                 request.sampling(),
                                 MAX_RECOVERIES,
                                 stream.peer().id().toHex(),
-                                new StreamedAnswer(stream, model, request.stop(), begun));
+                                new StreamedAnswer(stream, model, request.stop(), begun, receipt.get()));
                         stream.onClose(() -> generations.cancel(id));
                     });
         });
@@ -348,7 +354,9 @@ final class Requests {
                 begun.chances(),
                 false,
                 begun.user(),
-                begun.form());
+                begun.form(),
+                true,
+                false);
         var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
         told.moved(now.pipeline(), answer.isExact());
         var tokens = new ArrayList<>(begun.prompt());
@@ -396,6 +404,7 @@ final class Requests {
         private final boolean inJournal;
         private boolean over;
         private boolean broken;
+        private @Nullable String receipt;
         private Pictures.@Nullable Held held;
         private Local.GenerationNews.@Nullable Broken failure;
 
@@ -415,6 +424,16 @@ final class Requests {
         @Override
         public @Nullable PictureFeed pictures() {
             return held == null ? null : held.feed().result();
+        }
+
+        @Override
+        public Generations.Audience audience() {
+            return Generations.Audience.of(request.streamed(), request.receipt());
+        }
+
+        @Override
+        public void receipt(String json) {
+            receipt = json;
         }
 
         @Override
@@ -492,7 +511,8 @@ final class Requests {
                     clock.totalMicros(),
                     pipeline.runs(),
                     recoveries,
-                    exact));
+                    exact,
+                    receipt));
         }
 
         @Override

@@ -89,6 +89,9 @@ final class Served {
         /** What stands between a model's requests and its scheduler. */
         KeptPrefixes prefixes(long pipeline, Model model, Scheduler scheduler, Consumer<Input> feed);
 
+        /** All stages have taken their tasks. No work is sent before this completes. */
+        Future<?> joined(long number, Pipeline now);
+
         /** This process, where sampled tokens go. */
         Contact self();
 
@@ -235,7 +238,17 @@ final class Served {
 
     void submit(Scheduler.Request request, Generations.Listener listener) {
         running.put(request.session(), new Running(listener, pipeline));
-        prefixes.submit(request);
+        if (listener.isTranscribed()) {
+            // It neither reads a prefix from the disks nor writes one: no stage could vouch for it.
+            driver.feed(new Input.SubmitTranscribed(request));
+        } else {
+            prefixes.submit(request);
+        }
+    }
+
+    /** No later request shares a prefix with one that is over by now. */
+    void dropKept() {
+        driver.feed(new Input.DropKept());
     }
 
     void cancel(long session) {
@@ -307,6 +320,7 @@ final class Served {
             opening.computeIfAbsent(hop.node().id(), _ -> wires.wayTo(hop));
         }
         return Future.all(joining)
+                .compose(_ -> wires.joined(number, now))
                 .compose(_ -> Future.all(List.copyOf(opening.values())))
                 .map(_ -> {
                     if (pipeline == now) {

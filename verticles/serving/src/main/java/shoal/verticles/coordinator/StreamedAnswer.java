@@ -18,13 +18,25 @@ final class StreamedAnswer implements Generations.Listener {
     private final Detokenizer detokenizer;
     private final StopTexts stops;
     private final AnswerClock clock;
+    private final boolean receipt;
 
-    StreamedAnswer(FrameStream stream, Model model, List<String> stop, long begunNanos) {
+    StreamedAnswer(FrameStream stream, Model model, List<String> stop, long begunNanos, boolean receipt) {
+        this.receipt = receipt;
         this.stream = stream;
         this.tokenizer = model.tokenizer();
         this.detokenizer = new Detokenizer(tokenizer, true);
         this.stops = new StopTexts(stop);
         this.clock = new AnswerClock(begunNanos);
+    }
+
+    @Override
+    public Generations.Audience audience() {
+        return Generations.Audience.of(true, receipt);
+    }
+
+    @Override
+    public void receipt(String json) {
+        stream.send(new Frame.Receipt(json));
     }
 
     @Override

@@ -118,9 +118,11 @@ final class SwarmStatus {
         Availability availability = watch.availability(machine.node());
         String state = !machine.role().equals(Role.NODE.text())
                 ? "ready"
-                : availability != Availability.WORKING
-                        ? availability.text()
-                        : serves ? "serving" : layers.isEmpty() ? "idle" : "standby";
+                : members.isBarred(machine.node())
+                        ? "barred"
+                        : availability != Availability.WORKING
+                                ? availability.text()
+                                : serves ? "serving" : layers.isEmpty() ? "idle" : "standby";
         return new Local.NodeState(
                 machine.node(),
                 machine.pid(),

@@ -42,7 +42,7 @@ import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
 
 /** Feeds {@link Upkeep} what happens to nodes and pipelines, and carries out what it decides. One event loop. */
-final class UpkeepDriver implements Watch.Listener, Members.Listener {
+final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(UpkeepDriver.class);
 
     private final Vertx vertx;
@@ -54,6 +54,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
     private final Members members;
     private final Loading loading;
     private final Generations generations;
+    private final Audits audits;
     private final Placing placing;
     private final WarmUp warmUp;
     private final Upkeep upkeep;
@@ -88,13 +89,16 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
         finder = new ModelFinder(vertx, endpoint, bus, profile);
         watch = new Watch(vertx, endpoint, upkeep::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
+        audits = new Audits(vertx, endpoint, bus, profile, generations, members, this);
+        generations.auditWith(audits);
+        members.bar(audits.liars()::isBarred);
         loading = new Loading(endpoint, bus, commands, members, finder);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 
     /** Gets to know the nodes; another coordinator may give the work meanwhile. */
     void start() {
-        members.start();
+        audits.start().onComplete(_ -> members.start());
         loading.start();
         bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
     }
@@ -151,6 +155,10 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
 
     Generations generations() {
         return generations;
+    }
+
+    Audits audits() {
+        return audits;
     }
 
     Members members() {
@@ -245,6 +253,23 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener {
         feed(new UpkeepInput.Went(node, why));
         members.gone(node);
         commands.lost(node);
+    }
+
+    @Override
+    public void barred(NodeId node, String why) {
+        if (members.get(node) != null) {
+            lost(node, why);
+        }
+    }
+
+    @Override
+    public void pardoned(NodeId node) {
+        members.ask(node, "is let in again");
+    }
+
+    @Override
+    public void doubted(NodeId node, String why) {
+        feed(new UpkeepInput.Doubted(node, why));
     }
 
     @Override

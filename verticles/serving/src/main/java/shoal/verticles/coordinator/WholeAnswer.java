@@ -31,6 +31,11 @@ final class WholeAnswer implements Generations.Listener {
     }
 
     @Override
+    public Generations.Audience audience() {
+        return Generations.Audience.WHOLE;
+    }
+
+    @Override
     public boolean token(int token, float logProbability, List<TokenLogprob> top) {
         tokens.add(token);
         text.append(detokenizer.next(token));

@@ -14,6 +14,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,6 +129,11 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
         var standBy = new StandBy(endpoint, host, compute);
         bus.answerLocally(Addresses.STAND_BY, standBy::ready);
+        var witnesses = new WitnessDesk(endpoint, profile, host, compute);
+        bus.answerLocally(
+                Addresses.WITNESS,
+                wish -> witnesses.answer(
+                        wish, members.values().stream().collect(Collectors.toMap(Member::task, Member::stage))));
         bus.answerLocally(Addresses.TRACE, wish -> {
             receipts.trace(wish.seconds(), System.nanoTime());
             return Future.succeededFuture(new Result.Receipts(receipts.all()));

@@ -61,6 +61,7 @@ final class PipelineStage implements AutoCloseable {
     private final @Nullable StageGuessing guessing;
     private final PendingPictureRows pictures = new PendingPictureRows();
     private final WireRows rows;
+    private final StageWitness witness;
     private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
@@ -101,6 +102,7 @@ final class PipelineStage implements AutoCloseable {
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
         this.guessing = StageGuessing.of(stage);
+        this.witness = new StageWitness(stage);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -125,6 +127,10 @@ final class PipelineStage implements AutoCloseable {
         return embedding;
     }
 
+    StageWitness witness() {
+        return witness;
+    }
+
     WireRows rows() {
         return rows;
     }
@@ -147,6 +153,7 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(batch.head())) {
             return null;
         }
+        witness.comes(batch);
         int[] ids = new int[batch.tokens().size()];
         for (int i = 0; i < ids.length; i++) {
             ids[i] = batch.tokens().get(i);
@@ -164,6 +171,7 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(batch.head())) {
             return null;
         }
+        witness.comes(batch);
         if (batch.hiddenSize() != stage.inputWidth()) {
             throw new IllegalStateException("layers " + stage.range() + " got rows of " + batch.hiddenSize()
                     + " values, theirs have " + stage.inputWidth());
@@ -195,6 +203,7 @@ final class PipelineStage implements AutoCloseable {
         MemorySegment output;
         try {
             var batch = pictures.attach(new Batch(slices(head), input), head, stage.pictureWidth());
+            witness.took(task, head, batch, sequences);
             if (!waiting.isEmpty() || stage.layersHere() < stage.range().count()) {
                 return begin(task, head, busyBefore, batch);
             }
@@ -210,6 +219,7 @@ final class PipelineStage implements AutoCloseable {
                 tokenNanos.accept(System.nanoTime() - computing);
             }
         } catch (RuntimeException failure) {
+            witness.forget(head);
             forgetWhatFailed(head);
             throw failure;
         }
@@ -236,6 +246,7 @@ final class PipelineStage implements AutoCloseable {
     private @Nullable Frame begin(Command.ExecuteTask task, BatchHead head, List<Integer> busyBefore, Batch batch) {
         if (waiting.size() >= MAX_WAITING) {
             List<Long> all = head.slices().stream().map(Slice::session).toList();
+            witness.forget(head);
             return failed(head, all, ErrorCode.BUSY, MAX_WAITING + " micro-batches wait for layers already");
         }
         int layers = waiting.isEmpty()
@@ -293,6 +304,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     private void forget(long session) {
+        witness.forget(session);
         ledger.forget(session);
         close(session);
     }
@@ -427,6 +439,7 @@ final class PipelineStage implements AutoCloseable {
         ByteBuffer values = rows.encode(type, output, head.tokenCount());
         logAs(type);
         int rowBytes = type.sizeBytes(width);
+        witness.gave(head, values, rowBytes);
         int at = 0;
         for (Slice slice : head.slices()) {
             log.write(
@@ -490,6 +503,7 @@ final class PipelineStage implements AutoCloseable {
                         token = sampling.sample(slice.session(), logits, position + i);
                     }
                     tokens.add(token);
+                    witness.chose(token, sampling);
                     if (!slice.goesOnAfter(i, token.token())) {
                         break;
                     }
@@ -550,6 +564,7 @@ final class PipelineStage implements AutoCloseable {
         if (samplings.size() >= MAX_SEQUENCES && !samplings.containsKey(open.session())) {
             throw new IllegalStateException("there are " + MAX_SEQUENCES + " sequences already");
         }
+        witness.resampled(open.session());
         samplings.put(
                 open.session(), new StageSampling(open, open.sampling().needsVocabulary() ? tokenizer.get() : null));
         if (guessing != null) {
@@ -560,6 +575,7 @@ final class PipelineStage implements AutoCloseable {
     void learn(Frame.SequenceTokens tokens) {
         StageSampling sampling = samplings.get(tokens.session());
         if (sampling != null && ledger.isOf(tokens.epoch())) {
+            witness.resampled(tokens.session());
             sampling.learn(tokens, stage.contextLength());
         }
     }

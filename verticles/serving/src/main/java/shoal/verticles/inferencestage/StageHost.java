@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,6 +21,7 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -44,9 +46,6 @@ import shoal.verticles.experts.PagedStage;
 /** The stages that are open in this process, and the kernels they run on. Blocking; safe for several threads. */
 public final class StageHost implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StageHost.class);
-
-    /** Names the one order of sums of all CPU kernels; another name when {@code SumOrder} changes, by whatever bit. */
-    private static final String SUM_ORDER = "lanes-16, constants scaled first, powers of two for 256";
 
     /** Short: somebody may come who waits for a stage. */
     private static final long SETTLING_NANOS = 50_000_000;
@@ -133,10 +132,15 @@ public final class StageHost implements AutoCloseable {
 
     /** @param notes directory in which it keeps how fast it was measured to be, null not to measure */
     public StageHost(Profile.Compute compute, @Nullable Path notes) {
+        this(compute, notes, UnaryOperator.identity());
+    }
+
+    /** @param aroundKernels lets a test stand between the stages and their kernels */
+    public StageHost(Profile.Compute compute, @Nullable Path notes, UnaryOperator<Kernels> aroundKernels) {
         var settings = new KernelSettings(
                 provider(compute), compute.threadCount(), KernelSettings.deviceLayers(compute.deviceLayers()));
         KernelChoice.Opened opened = KernelChoice.open(settings);
-        kernels = opened.kernels();
+        kernels = aroundKernels.apply(opened.kernels());
         kernelsName = opened.provider();
         LOG.info("kernels: {} ({})", kernelsName, opened.why());
         speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
@@ -218,7 +222,7 @@ public final class StageHost implements AutoCloseable {
 
     /** The same for kernels outside a node. */
     public static String orderOf(Kernels kernels) {
-        return kernels.keepsSumOrder() ? SUM_ORDER : kernels.name();
+        return kernels.keepsSumOrder() ? SumOrder.NAME : kernels.name();
     }
 
     boolean isOpen(Stage stage) {

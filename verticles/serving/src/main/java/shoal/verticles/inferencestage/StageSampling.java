@@ -1,11 +1,14 @@
 package shoal.verticles.inferencestage;
 
+import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.sampling.SampledToken;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.audit.Choosing;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -21,6 +24,7 @@ final class StageSampling {
     /** More than a sequence can run ahead. */
     private static final int REMEMBERED = 2 * Slice.MAX_UNVERIFIED;
 
+    private final Sampling settings;
     private final Sampler sampler;
     private final Sampler greedy;
     private final int promptSize;
@@ -37,6 +41,7 @@ final class StageSampling {
     StageSampling(Frame.OpenSequence open, @Nullable Tokenizer tokenizer) {
         sampler = tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer);
         greedy = Sampler.of(Sampling.GREEDY.withLogprobs(open.sampling().logprobs()));
+        settings = open.sampling();
         promptSize = open.promptSize();
         looksBack = open.sampling().needsHistory();
         history = new TokenHistory(open.promptSize());
@@ -88,6 +93,18 @@ final class StageSampling {
         return new Frame.SampledToken(session, position, token, told, best.top(), opened);
     }
 
+    boolean isGenerated(int position) {
+        return position >= promptSize;
+    }
+
+    /** How the token at a position was just chosen. */
+    Choosing choosing(int position) {
+        List<Integer> known = IntStream.range(0, looksBack ? position : 0)
+                .mapToObj(history::get)
+                .toList();
+        return new Choosing(settings, promptSize, position, before(position), known);
+    }
+
     /** As {@link Sampler#deciding}. */
     int deciding() {
         return sampler.deciding();
@@ -107,7 +124,7 @@ final class StageSampling {
     }
 
     /** No position is 0, so an unused slot matches none. */
-    private SamplingState before(int position) {
+    SamplingState before(int position) {
         return positions[position % REMEMBERED] == position ? states[position % REMEMBERED] : opened;
     }
 

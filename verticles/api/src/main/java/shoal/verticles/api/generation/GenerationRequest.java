@@ -86,7 +86,7 @@ public record GenerationRequest(
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */
-    Local.StartGeneration start(int choice, String id, String user, @Nullable String form) {
+    Local.StartGeneration start(int choice, String id, String user, @Nullable String form, boolean receipt) {
         return new Local.StartGeneration(
                 id,
                 prompts.get(choice),
@@ -97,7 +97,9 @@ public record GenerationRequest(
                 logProbabilities,
                 scorePrompt,
                 user,
-                form);
+                form,
+                stream,
+                receipt);
     }
 
     /**

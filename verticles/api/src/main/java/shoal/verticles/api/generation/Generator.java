@@ -9,6 +9,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
@@ -40,11 +41,13 @@ public final class Generator {
 
     /** @param translator runs on a worker */
     public ModelRouter.Route route(Function<ObjectNode, Translation> translator) {
-        return (request, body, _) ->
-                bodies.onWorker(() -> translator.apply(body)).compose(wanted -> generate(request, wanted));
+        return (request, body, _) -> {
+            boolean receipt = Fields.flag(body, "receipt");
+            return bodies.onWorker(() -> translator.apply(body)).compose(wanted -> generate(request, wanted, receipt));
+        };
     }
 
-    private Future<Void> generate(RoutingContext request, Translation wanted) {
+    private Future<Void> generate(RoutingContext request, Translation wanted, boolean receipt) {
         if (request.response().closed()) {
             return Future.succeededFuture(); // The client left before its request was read.
         }
@@ -60,7 +63,7 @@ public final class Generator {
                 streamed,
                 request);
         request.response().closeHandler(_ -> run.leave());
-        return run.start(wanted.request(), models.user(request)).onSuccess(_ -> run.waits(waitingReason));
+        return run.start(wanted.request(), models.user(request), receipt).onSuccess(_ -> run.waits(waitingReason));
     }
 
     /** @param reader runs on a worker */

@@ -34,11 +34,13 @@ final class Run {
 
     private final EventLog log;
     private final List<Choice> choices = new ArrayList<>();
+    private final AnswerReceipts receipts;
     private final List<MessageConsumer<?>> consumers = new ArrayList<>();
     private final List<Runnable> earlyNews = new ArrayList<>();
     private @Nullable Answer answer;
     private @Nullable KeepAlive keepAlive;
     private int endedChoices;
+    private boolean wantsReceipts;
     private boolean lacksNodes;
     private boolean over;
 
@@ -56,12 +58,14 @@ final class Run {
         this.streamed = streamed;
         this.request = request;
         log = new EventLog(form.framing());
+        receipts = new AnswerReceipts(log::add);
         consumers.add(shared.bus().listen(Addresses.WAITING, news -> waits(news.reason())));
         shared.metrics().begun();
     }
 
     /** Starts the generations in turn. The answer begins when all are accepted, so that a stream too gets a refusal's status code. */
-    Future<Void> start(GenerationRequest wanted, String user) {
+    Future<Void> start(GenerationRequest wanted, String user, boolean receipt) {
+        wantsReceipts = receipt;
         Promise<Void> started = Promise.promise();
         startNext(wanted, user, started);
         return started.future().onFailure(_ -> cancel());
@@ -84,7 +88,7 @@ final class Run {
                 : form.journal().deepCopy().put("created", createdSeconds).toString();
         listen(index);
         shared.bus()
-                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal))
+                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal, wantsReceipts))
                 .onFailure(started::fail)
                 .onSuccess(reply -> {
                     switch (reply) {
@@ -126,7 +130,7 @@ final class Run {
         Answer begun = form.writer().apply(new Answer.Source(id, createdSeconds, choices, event -> {
             if (streamed) {
                 timer.wrote();
-                log.add(event);
+                receipts.send(event);
             }
         }));
         answer = begun;
@@ -186,9 +190,10 @@ final class Run {
             }
             case Local.GenerationNews.Ended ended -> {
                 shared.metrics().first(ended.firstTokenMicros());
+                receipts.ended(index, ended.receipt(), endedChoices + 1 == choices.size());
                 choice.end(ended, current);
                 if (++endedChoices == choices.size()) {
-                    finish(current.finish());
+                    finish(receipts.finish(current.finish()));
                 }
             }
             case Local.GenerationNews.Broken broken -> fail(current, failure(broken));

@@ -49,6 +49,13 @@ final class SwarmPicture {
                 .put("tokens_per_second", rate(now.generatedTokens() - before.generatedTokens(), seconds))
                 .put("hop_ms", now.work() == null ? 0 : now.work().hopMedianMicros() / 1000.0);
         writeMachines(json.putArray("nodes"), now);
+        ArrayNode liars = json.putArray("liars");
+        state.audits()
+                .liars()
+                .forEach(verdict -> liars.addObject()
+                        .put("node", verdict.node().toHex())
+                        .put("charge", verdict.charge())
+                        .put("evidence", verdict.evidence()));
         ArrayNode stages = json.putArray("stages");
         ArrayNode links = json.putArray("links");
         NodeId from = self;

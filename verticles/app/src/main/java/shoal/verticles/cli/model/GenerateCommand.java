@@ -3,6 +3,7 @@ package shoal.verticles.cli.model;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -41,6 +42,7 @@ import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.store.FileWriter;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Goes on with a text: in this process, or by a running coordinator. */
@@ -127,6 +129,12 @@ public final class GenerateCommand implements Callable<Integer> {
             description = "The cluster's secret, where the coordinator has one.")
     private @Nullable Path secretFile;
 
+    @Option(
+            names = "--receipt",
+            paramLabel = "FILE",
+            description = "Write the answer's signed receipt there (with --at); shoal verify checks it.")
+    private @Nullable Path receipt;
+
     @Option(names = "--json", description = "Print one JSON object instead of the text.")
     private boolean json;
 
@@ -141,6 +149,7 @@ public final class GenerateCommand implements Callable<Integer> {
             end(out, there(where.at, out, sampling));
             return CommandLine.ExitCode.OK;
         }
+        requireNone(Stream.of("--receipt"), "go with --at; a receipt is signed by the machines of a swarm");
         prefixOptions.check();
         if (!prefixOptions.asksPeer()) {
             requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
@@ -233,13 +242,24 @@ public final class GenerateCommand implements Callable<Integer> {
         requireNone(
                 Stream.concat(Stream.of("--chat", "--context-shift"), mixed),
                 "go with --model; with --at the cluster's machines compute, as they are set up");
+        if (receipt != null
+                && (Files.isDirectory(receipt)
+                        || !Files.isDirectory(receipt.toAbsolutePath().resolveSibling(".")))) {
+            throw new IOException("--receipt is " + receipt + "; name a file in a folder that exists");
+        }
         ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
         try (var client = new GenerateClient(secret, "shoal " + Version.number())) {
+            if (receipt != null) {
+                client.askForReceipts();
+            }
             var answer = client.generate(
                     Arrays.stream(at.split(",")).map(Endpoint::parse).toList(),
                     new Frame.Generate(prompt, tokens, sampling, stops()),
                     samplingOptions.chosen(),
                     text -> show(out, text));
+            if (receipt != null) {
+                FileWriter.writeAtomically(receipt, StandardCharsets.UTF_8.encode(answer.receipt() + "\n"), true);
+            }
             var result = result(answer.promptTokens(), answer.tokens(), answer.text());
             result.put("stopped", answer.stopped().name().toLowerCase(Locale.ROOT));
             if (sampling.logprobs() > 0) {

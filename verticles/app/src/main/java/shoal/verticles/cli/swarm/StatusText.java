@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ErrorLine;
@@ -76,7 +77,27 @@ final class StatusText {
                             layers.isEmpty() ? "" : "layers " + layers(layers));
                 })
                 .toList();
-        return rows.isEmpty() ? head : head + "\n" + table(rows);
+        return (rows.isEmpty() ? head : head + "\n" + table(rows)) + liars(model);
+    }
+
+    private static String liars(JsonNode model) {
+        var text = new StringBuilder();
+        for (JsonNode liar : model.path("audits").path("liars")) {
+            JsonNode node = model.path("nodes")
+                    .valueStream()
+                    .filter(each -> each.path("id").equals(liar.path("id")))
+                    .findFirst()
+                    .orElse(liar);
+            text.append("\n")
+                    .append(ErrorLine.printable("  " + name(node) + " is barred since "
+                            + liar.path("time").asString("") + ": it "
+                            + liar.path("charge").asString("") + "."))
+                    .append("\n")
+                    .append(ErrorLine.printable("    evidence, at coordinator "
+                            + Bounds.abridge(liar.path("judge").asString(""), 17) + ": "
+                            + liar.path("evidence").asString("")));
+        }
+        return text.toString();
     }
 
     static String members(JsonNode status) {

@@ -17,8 +17,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.identity.ClusterSecret;
 import tools.jackson.databind.JsonNode;
@@ -27,10 +29,20 @@ import tools.jackson.databind.json.JsonMapper;
 /** Proves that a swarm is what it says: files, DHT, loaded layers, and a generation through every stage. */
 @Command(
         name = "verify",
-        description = "Prove that every shard is seeded, found in the DHT, loaded, and took part in an answer. "
-                + "Exit code 1 if anything is not so.",
+        description =
+                "Check an answer's receipt, or the evidence against a node. With --at, prove that every shard is seeded, "
+                        + "found in the DHT, loaded, and took part in an answer. Exit code 1 if anything is not so.",
         mixinStandardHelpOptions = true)
 public final class VerifyCommand implements Callable<Integer> {
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "FILE",
+            description = "A receipt, an answer of the HTTP API that has one, or evidence.")
+    private @Nullable Path file;
+
+    @Option(names = "--model", paramLabel = "MODEL", description = Models.HELP + " FILE is recomputed with it.")
+    private @Nullable String model;
+
     @Mixin
     private final CoordinatorDoor door = new CoordinatorDoor();
 
@@ -55,8 +67,15 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        if (file != null) {
+            return check(file);
+        }
+        if (model != null) {
+            throw new IOException("--model goes with a FILE: shoal verify RECEIPT --model MODEL.");
+        }
         if (!door.isNamed()) {
-            throw new IOException("--at is missing: the coordinator's HTTP address, such as http://127.0.0.1:8080.");
+            throw new IOException(
+                    "--at is missing: the coordinator's HTTP address, such as http://127.0.0.1:8080. Or name a receipt's file.");
         }
         var random = new SecureRandom();
         byte[] nonce = new byte[6];
@@ -85,6 +104,24 @@ public final class VerifyCommand implements Callable<Integer> {
         return checks.rows().stream().allMatch(SwarmChecks.Row::ok)
                 ? CommandLine.ExitCode.OK
                 : CommandLine.ExitCode.SOFTWARE;
+    }
+
+    private int check(Path proof) throws IOException {
+        if (door.isNamed()) {
+            throw new IOException("FILE and --at exclude each other: a receipt is checked without a swarm.");
+        }
+        List<String> lines = ProofFile.check(proof, model);
+        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        if (json) {
+            out.println(JsonMapper.shared()
+                    .createObjectNode()
+                    .put("ok", true)
+                    .put("recomputed", model != null)
+                    .putPOJO("lines", lines));
+        } else {
+            lines.forEach(out::println);
+        }
+        return CommandLine.ExitCode.OK;
     }
 
     private void print(JsonNode proof, List<SwarmChecks.Row> rows) {

@@ -1,0 +1,100 @@
+package shoal.codec.audit;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.MalformedException;
+import shoal.codec.wire.Frame;
+
+/** {@link AuditMessage}s to frames and back; docs/PROTOCOL.md has the layout. */
+public final class AuditCodec {
+    private AuditCodec() {}
+
+    public static Frame.Audit write(AuditMessage message) {
+        var out = new ByteWriter();
+        switch (message) {
+            case AuditMessage.Transcribe m ->
+                out.putByte(0).putLong(m.pipeline()).putByte(m.rows() ? 1 : 0);
+            case AuditMessage.AskClaim m ->
+                out.putByte(1)
+                        .putLong(m.pipeline())
+                        .putInt(m.stage())
+                        .putLong(m.session())
+                        .putInt(m.length());
+            case AuditMessage.AskRows m -> {
+                out.putByte(2).putLong(m.pipeline()).putInt(m.stage()).putLong(m.session());
+                out.putInt(m.first()).putInt(m.count());
+            }
+            case AuditMessage.Recompute m -> {
+                Choosing choosing = m.choosing();
+                m.setup().write(out.putByte(3));
+                out.putText(m.fileName()).putLong(m.fileSize()).putByte(choosing == null ? 0 : 1);
+                if (choosing != null) {
+                    choosing.write(out);
+                }
+                out.putInt(m.first()).putHash(m.before()).putBytes(m.rows());
+            }
+            case AuditMessage.Verdicts m -> {
+                out.putByte(4).putVarint(m.verdicts().size());
+                m.verdicts().forEach(verdict -> verdict.write(out));
+            }
+            case AuditMessage.Noted _ -> out.putByte(5);
+            case AuditMessage.Claimed m -> m.claim().write(out.putByte(6));
+            case AuditMessage.Rows m -> out.putByte(7).putBytes(m.rows());
+        }
+        return new Frame.Audit(out.asBuffer());
+    }
+
+    /** @throws MalformedException for another frame, or bytes that are no message */
+    public static AuditMessage read(Frame frame) {
+        if (!(frame instanceof Frame.Audit(ByteBuffer bytes))) {
+            throw new MalformedException("an audit's stream carries AUDIT, not " + frame.type());
+        }
+        try {
+            var in = new ByteCursor(bytes);
+            AuditMessage message = read(in);
+            in.expectEnd("an audit's message");
+            return message;
+        } catch (IllegalArgumentException outOfBounds) {
+            throw new MalformedException(String.valueOf(outOfBounds.getMessage()), outOfBounds);
+        }
+    }
+
+    private static AuditMessage read(ByteCursor in) {
+        int kind = in.readUnsignedByte("kind");
+        return switch (kind) {
+            case 0 -> new AuditMessage.Transcribe(in.readLong("pipeline"), in.readVarint("rows", 0, 1) == 1);
+            case 1 ->
+                new AuditMessage.AskClaim(
+                        in.readLong("pipeline"), in.readInt("stage"), in.readLong("session"), in.readInt("positions"));
+            case 2 ->
+                new AuditMessage.AskRows(
+                        in.readLong("pipeline"),
+                        in.readInt("stage"),
+                        in.readLong("session"),
+                        in.readInt("first position"),
+                        in.readInt("rows"));
+            case 3 ->
+                new AuditMessage.Recompute(
+                        StageSetup.read(in),
+                        in.readText("file name", Frame.MAX_TEXT_BYTES),
+                        in.readLong("file size"),
+                        in.readVarint("has a choosing", 0, 1) == 0 ? null : Choosing.read(in),
+                        in.readInt("first position"),
+                        in.readHash("chain before"),
+                        in.readSlice("rows", in.remaining()));
+            case 4 -> {
+                var verdicts = new ArrayList<Verdict>();
+                for (int left = in.readCount("verdicts", AuditMessage.Verdicts.MAX, 1); left > 0; left--) {
+                    verdicts.add(Verdict.read(in));
+                }
+                yield new AuditMessage.Verdicts(verdicts);
+            }
+            case 5 -> new AuditMessage.Noted();
+            case 6 -> new AuditMessage.Claimed(SignedClaim.read(in));
+            case 7 -> new AuditMessage.Rows(in.readSlice("rows", in.remaining()));
+            default -> throw new MalformedException("the kind of an audit's message is " + kind + ", allowed 0..7");
+        };
+    }
+}

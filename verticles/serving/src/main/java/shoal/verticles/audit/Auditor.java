@@ -1,0 +1,235 @@
+package shoal.verticles.audit;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.Recomputation;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Presence;
+import shoal.bridge.model.Stage;
+import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.Choosing;
+import shoal.codec.audit.Claim;
+import shoal.codec.audit.HashChain;
+import shoal.codec.audit.SignedClaim;
+import shoal.codec.audit.StageSetup;
+import shoal.codec.base.Bounds;
+import shoal.codec.member.Signer;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/**
+ * Recomputes other nodes' layers, which it fetches if it must. It always uses CPU kernels, on a thread of its own, so a node with a GPU
+ * can audit too and its own stages do not wait. It keeps the sequences of recent audits, so the next audit of an answer computes only
+ * what is new. All fields belong to that thread.
+ */
+final class Auditor {
+    private static final long IDLE_MILLIS = 60_000;
+    private static final int MAX_SEQUENCES = 64;
+    private static final int MAX_STAGES = 16;
+
+    private final Vertx vertx;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ShardStore store;
+    private final Signer signer;
+    private final UnaryOperator<Kernels> aroundKernels;
+    private final WorkerExecutor thread;
+    private final LinkedHashMap<StageSetup, Layers> open = new LinkedHashMap<>(16, 0.75f, true);
+
+    /** The one that was used longest ago comes first. */
+    private final List<Recomputation> sequences = new ArrayList<>();
+
+    private @Nullable Kernels kernels;
+    private boolean used;
+
+    /** @param holder under which the store keeps the file from eviction */
+    private record Layers(ModelFile file, Stage stage, String holder) {}
+
+    Auditor(
+            Vertx vertx,
+            CommandBus bus,
+            Profile profile,
+            ShardStore store,
+            Signer signer,
+            UnaryOperator<Kernels> aroundKernels) {
+        this.vertx = vertx;
+        this.bus = bus;
+        this.profile = profile;
+        this.store = store;
+        this.signer = signer;
+        this.aroundKernels = aroundKernels;
+        thread = vertx.createSharedWorkerExecutor("audit", 1, 1, TimeUnit.HOURS);
+        vertx.setPeriodic(IDLE_MILLIS, _ -> thread.executeBlocking(this::closeIfIdle, false));
+    }
+
+    /** @param mayFetch whether layers that are not here are fetched */
+    Future<SignedClaim> recompute(AuditMessage.Recompute wish, boolean mayFetch) {
+        StageSetup setup = wish.setup();
+        if (!Recomputation.canRepeat(setup)) {
+            return Future.failedFuture("it has no kernels that add in the order " + Bounds.printable(setup.order()));
+        }
+        return thread.executeBlocking(() -> open.containsKey(setup), false)
+                .compose(isOpen -> isOpen ? Future.<@Nullable Path>succeededFuture() : fetch(wish, mayFetch))
+                .compose(file -> thread.executeBlocking(() -> compute(wish, layers(setup, file)), false));
+    }
+
+    private Future<@Nullable Path> fetch(AuditMessage.Recompute wish, boolean mayFetch) {
+        StageSetup setup = wish.setup();
+        return vertx.executeBlocking(
+                        () -> store.find(setup.file())
+                                .filter(StoredFile::isWhole)
+                                .isPresent(),
+                        false)
+                .compose(isHere -> isHere || mayFetch
+                        ? bus.ask(
+                                Addresses.FETCH,
+                                new Local.FetchFile(
+                                        setup.file(),
+                                        Metainfo.checkName(wish.fileName()),
+                                        List.of(),
+                                        new Local.Part.Layers(setup.layers()),
+                                        wish.fileSize(),
+                                        null))
+                        : Future.failedFuture("it lacks layers " + setup.layers() + ", and torrent.enabled is off"))
+                .map(Local.FileFetched::path);
+    }
+
+    private Layers layers(StageSetup setup, @Nullable Path fetched) throws IOException {
+        used = true;
+        Layers known = open.get(setup);
+        if (known != null) {
+            return known;
+        }
+        if (fetched == null) {
+            throw new IOException("it has just closed layers " + setup.layers());
+        }
+        if (open.size() == MAX_STAGES) {
+            close(open.firstEntry().getKey());
+        }
+        // A file that became whole since the fetch lies elsewhere; one that another role has fetched is not in this
+        // store.
+        Optional<StoredFile> stored = store.find(setup.file());
+        ModelFile file = stored.isPresent()
+                ? ModelFile.openSparse(stored.get().path(), stored.get()::holds)
+                : ModelFile.openSparse(fetched, Presence.ALL);
+        try {
+            String holder = "an audit of layers " + setup.layers();
+            var layers = new Layers(file, Recomputation.open(file, setup, kernels()), holder);
+            open.put(setup, layers);
+            if (stored.isPresent()) {
+                store.hold(setup.file(), holder);
+            }
+            return layers;
+        } catch (RuntimeException failure) {
+            open.remove(setup);
+            file.close();
+            throw failure;
+        }
+    }
+
+    private Kernels kernels() {
+        if (kernels == null) {
+            int threads = Math.max(1, profile.compute().threadCount() / 2);
+            kernels = aroundKernels.apply(KernelChoice.open(new KernelSettings(KernelSettings.CPU, threads))
+                    .kernels());
+        }
+        return kernels;
+    }
+
+    private SignedClaim compute(AuditMessage.Recompute wish, Layers layers) {
+        Recomputation sequence = wish.first() == 0
+                ? new Recomputation(
+                        layers.stage(),
+                        wish.setup(),
+                        wish.choosing(),
+                        () -> Tokenizers.of(layers.file().header()))
+                : take(wish);
+        try {
+            sequence.add(wish.rows());
+        } catch (RuntimeException failure) {
+            sequence.close();
+            throw failure;
+        }
+        sequences.add(sequence);
+        long bytes = sequences.stream().mapToLong(Recomputation::sizeBytes).sum();
+        while (sequences.size() > MAX_SEQUENCES
+                || sequences.size() > 1 && bytes > profile.audit().cacheBytes()) {
+            Recomputation oldest = sequences.removeFirst();
+            bytes -= oldest.sizeBytes();
+            oldest.close();
+        }
+        return sequence.claim().signedBy(signer);
+    }
+
+    private Recomputation take(AuditMessage.Recompute wish) {
+        Choosing choosing = wish.choosing();
+        var wanted = new Claim(
+                wish.setup(),
+                wish.first(),
+                wish.before(),
+                choosing == null ? null : choosing.summary(),
+                HashChain.EMPTY);
+        for (int i = 0; i < sequences.size(); i++) {
+            if (sequences.get(i).claim().isAbout(wanted)) {
+                return sequences.remove(i);
+            }
+        }
+        throw new IllegalStateException(
+                "it no longer has the positions before " + wish.first() + "; raise audit.cacheBytes there");
+    }
+
+    private boolean closeIfIdle() throws IOException {
+        if (!used) {
+            closeAll();
+        }
+        used = false;
+        return true;
+    }
+
+    private boolean closeAll() throws IOException {
+        for (StageSetup setup : List.copyOf(open.keySet())) {
+            close(setup);
+        }
+        if (kernels != null) {
+            kernels.close();
+            kernels = null;
+        }
+        return true;
+    }
+
+    private void close(StageSetup setup) throws IOException {
+        List<Recomputation> ending = sequences.stream()
+                .filter(each -> each.claim().setup().equals(setup))
+                .toList();
+        sequences.removeAll(ending);
+        ending.forEach(Recomputation::close);
+        Layers layers = Objects.requireNonNull(open.remove(setup));
+        layers.stage().close();
+        layers.file().close();
+        store.release(setup.file(), layers.holder());
+    }
+
+    Future<?> close() {
+        return thread.executeBlocking(this::closeAll, false).otherwiseEmpty();
+    }
+}

@@ -1,0 +1,308 @@
+package shoal.verticles.coordinator;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.security.SecureRandom;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.audit.AuditDraw;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.Checkpoints;
+import shoal.codec.audit.Evidence;
+import shoal.codec.audit.Receipt;
+import shoal.codec.audit.SignedClaim;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.pipeline.ReplayLog;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.proof.ProofJson;
+import shoal.verticles.proof.VerdictFolder;
+
+/** What the audited answers of one coordinator share: the draw, the choice of auditors, the liars, and the counts. One event loop. */
+final class Audits {
+    private static final Logger LOG = LoggerFactory.getLogger(Audits.class);
+
+    /** A node that failed to audit is not asked for so long. */
+    private static final long REST_MILLIS = 600_000;
+
+    private final Vertx vertx;
+    private final Peers endpoint;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final Generations generations;
+    private final Members members;
+    private final Listener listener;
+    private final AuditCalls calls;
+    private final Liars liars;
+    private final SecureRandom random = new SecureRandom();
+    private final AuditDraw draw;
+    private final ReplayLog inputs;
+    private final Map<Long, AuditedAnswer> answers = new HashMap<>();
+    private final Map<LayerRange, NodeId> lastAuditors = new HashMap<>();
+    private final Map<NodeId, Integer> doubts = new HashMap<>();
+    private final Set<NodeId> resting = new HashSet<>();
+    private final Set<NodeId> toldUnauditable = new HashSet<>();
+    private boolean transcribes;
+    private Future<?> transcribed = Future.succeededFuture();
+    private long keys;
+    private long checkpoints;
+    private long confirmed;
+    private long positions;
+    private long redos;
+
+    interface Listener extends Liars.Listener {
+        /** Nothing is proven against the node, but a spare had better take its place. */
+        void doubted(NodeId node, String why);
+    }
+
+    Audits(
+            Vertx vertx,
+            Peers endpoint,
+            CommandBus bus,
+            Profile profile,
+            Generations generations,
+            Members members,
+            Listener listener) {
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.bus = bus;
+        this.profile = profile;
+        this.generations = generations;
+        this.members = members;
+        this.listener = listener;
+        calls = new AuditCalls(endpoint);
+        draw = new AuditDraw(profile.audit().effectivePercent(), random);
+        inputs = new ReplayLog(profile.audit().logBytes());
+        transcribes = isOn();
+        liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
+            @Override
+            public void barred(NodeId node, String why) {
+                // The pipeline stops first, so that nothing is redone on the liar.
+                generations.suspend(node, "node " + node.toShortHex() + " is barred");
+                List.copyOf(answers.values())
+                        .forEach(answer -> answer.spoil(node, "node " + node.toShortHex() + " lied"));
+                listener.barred(node, why);
+            }
+
+            @Override
+            public void pardoned(NodeId node) {
+                doubts.remove(node);
+                listener.pardoned(node);
+            }
+        });
+    }
+
+    Future<?> start() {
+        return liars.start(bus);
+    }
+
+    Liars liars() {
+        return liars;
+    }
+
+    boolean isOn() {
+        return profile.audit().effectivePercent() > 0;
+    }
+
+    // ------------------------------------------------------------------------------------------ answers
+
+    /** Runs the request if audits are on or it wants a receipt, and says whether it does. */
+    boolean begin(Model model, Scheduler.Request request, Generations.Listener hears) {
+        Generations.Audience audience = hears.audience();
+        if (audience == Generations.Audience.NONE || !isOn() && !audience.wantsReceipt()) {
+            return false;
+        }
+        int interval = profile.audit().tokens();
+        boolean holds = profile.audit().hold() || !audience.streams();
+        int left = request.maxTokens() - (request.tokens().size() - request.promptSize());
+        var answer = new AuditedAnswer(
+                this,
+                generations,
+                model,
+                request,
+                hears,
+                new Checkpoints(new Checkpoints.Settings(interval, holds ? 0 : 2 * interval, left)));
+        answers.put(request.session(), answer);
+        answer.begin();
+        return true;
+    }
+
+    void cancel(long session) {
+        AuditedAnswer answer = answers.get(session);
+        if (answer != null) {
+            answer.fail(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
+        }
+    }
+
+    void ended(long session) {
+        answers.remove(session);
+    }
+
+    /** Completes when the stages keep transcripts. Without audits they begin to at the first receipt. */
+    Future<?> transcribing(Served served) {
+        if (!transcribes) {
+            transcribes = true;
+            transcribed = joined(served.number(), served.pipeline());
+        }
+        return transcribed;
+    }
+
+    /** The stages of a pipeline have taken their tasks. It never fails: a node that has not heard shows at the next checkpoint. */
+    Future<?> joined(long number, Pipeline pipeline) {
+        List<Future<?>> asked = pipeline.hops().stream()
+                .filter(_ -> transcribes)
+                .map(Pipeline.Hop::node)
+                .distinct()
+                .<Future<?>>map(node ->
+                        calls.askIfAble(node, new AuditMessage.Transcribe(number, isOn()), AuditMessage.Noted.class))
+                .toList();
+        return Future.join(asked).otherwiseEmpty();
+    }
+
+    /** The receipt, signed, as JSON. */
+    Future<String> sign(Receipt receipt) {
+        return vertx.executeBlocking(
+                () -> ProofJson.write(receipt.signedBy(endpoint.identity())).toString(), false);
+    }
+
+    // ----------------------------------------------------------------------------------------- auditors
+
+    /**
+     * Another node that may see the stage's input: one that has the layers loaded, else the one that has fetched them for an earlier
+     * audit, else any. Null for this coordinator.
+     */
+    @Nullable Contact auditorFor(Model model, Pipeline.Hop hop) {
+        LayerRange layers = hop.shard().layers();
+        List<Result.Capabilities> able = members.working().stream()
+                .filter(_ -> !profile.audit().byCoordinator())
+                .filter(node -> !node.node().equals(hop.node().id()) && mayAudit(node.node()))
+                .filter(node -> !model.layout().seesTokens(layers)
+                        || profile.coordinator().trusts(node.node()))
+                .toList();
+        List<Result.Capabilities> best = able.stream()
+                .filter(node -> node.node().equals(lastAuditors.get(layers))
+                        || node.loaded().stream()
+                                .anyMatch(has ->
+                                        has.piecesRoot().equals(hop.shard().piecesRoot())
+                                                && has.layers().contains(layers)))
+                .toList();
+        List<Result.Capabilities> among = best.isEmpty() ? able : best;
+        if (among.isEmpty()) {
+            return null;
+        }
+        Contact chosen = among.get(random.nextInt(among.size())).contact();
+        lastAuditors.put(layers, chosen.id());
+        return chosen;
+    }
+
+    boolean mayAudit(NodeId node) {
+        return members.isWorking(node) && !resting.contains(node);
+    }
+
+    void failedToAudit(NodeId node) {
+        if (resting.add(node)) {
+            vertx.setTimer(REST_MILLIS, _ -> resting.remove(node));
+        }
+    }
+
+    /** @param auditor null for this coordinator */
+    Future<SignedClaim> recompute(@Nullable Contact auditor, AuditMessage.Recompute wish) {
+        return auditor == null
+                ? bus.ask(Addresses.RECOMPUTE, wish)
+                : calls.ask(auditor, wish, AuditMessage.Claimed.class).map(AuditMessage.Claimed::claim);
+    }
+
+    boolean isSelf(NodeId node) {
+        return node.equals(endpoint.nodeId());
+    }
+
+    // ----------------------------------------------------------------------------------------- findings
+
+    Future<?> convict(Evidence evidence, Hash256 right) {
+        return liars.convict(evidence, right);
+    }
+
+    /** One of these is at fault. The one that was among the suspects most often makes room for a spare. */
+    void doubt(List<NodeId> suspects, String why) {
+        doubts.keySet().retainAll(members.ids());
+        suspects.forEach(node -> doubts.merge(node, 1, Integer::sum));
+        suspects.stream()
+                .max(Comparator.comparingInt(node -> doubts.getOrDefault(node, 0)))
+                .ifPresent(node -> listener.doubted(node, why));
+    }
+
+    void unauditable(Pipeline.Hop hop, boolean isOld) {
+        toldUnauditable.retainAll(members.ids());
+        if (isOn() && toldUnauditable.add(hop.node().id())) {
+            LOG.warn(
+                    "layers {} on node {} are not audited: {}",
+                    hop.shard().layers(),
+                    hop.node().id().toShortHex(),
+                    isOld ? "Shoal is too old there, update it" : "its kernels add in an order of their own");
+        }
+    }
+
+    void confirmed(Frame.StageEntry stage) {
+        draw.confirmed(stage);
+        confirmed++;
+    }
+
+    void passed() {
+        checkpoints++;
+    }
+
+    void recomputed(int count) {
+        positions += count;
+    }
+
+    void redone() {
+        redos++;
+    }
+
+    Local.AuditState state() {
+        return new Local.AuditState(
+                profile.audit().effectivePercent(), checkpoints, confirmed, positions, redos, liars.verdicts());
+    }
+
+    // -------------------------------------------------------------------------------------------- small
+
+    AuditCalls calls() {
+        return calls;
+    }
+
+    AuditDraw draw() {
+        return draw;
+    }
+
+    /** The stages' input that was fetched for audits. */
+    ReplayLog inputs() {
+        return inputs;
+    }
+
+    long nextKey() {
+        return ++keys;
+    }
+
+    IntFunction<ActivationType> activations(Model model) {
+        return generations.activations(model);
+    }
+}
