@@ -63,6 +63,9 @@ public sealed interface PrefixMessage {
 
     record Done() implements PrefixMessage {}
 
+    /** The node deletes the prefixes that it has kept of a model, since they may rest on false results. It is answered by {@link Done}. */
+    record Purge(Hash256 model) implements PrefixMessage {}
+
     /** The lender deletes a loan. It is answered by {@link Done}. */
     record Return(Hash256 piecesRoot) implements PrefixMessage {}
 
@@ -85,6 +88,7 @@ public sealed interface PrefixMessage {
                         loan -> put(out, loan));
             case Keep keep -> put(put(out.putByte(5), keep.subject()), keep.place());
             case Done _ -> out.putByte(6);
+            case Purge purge -> out.putByte(8).putHash(purge.model());
             case Return back -> out.putByte(7).putHash(back.piecesRoot());
         }
         return new Frame.Prefix(out.asBuffer());
@@ -96,7 +100,7 @@ public sealed interface PrefixMessage {
             throw new MalformedException(frame.type() + " is no message about prefixes");
         }
         return Fields.readWhole(message, "a message about prefixes", in -> switch ((int)
-                in.readVarint("message", 0, 7)) {
+                in.readVarint("message", 0, 8)) {
             case 0 -> new Find(subject(in));
             case 1 ->
                 new Found(
@@ -114,7 +118,8 @@ public sealed interface PrefixMessage {
             case 4 -> new Restore(subject(in), place(in), Fields.readList(in, "loans", MAX_LOANS, () -> loan(in)));
             case 5 -> new Keep(subject(in), place(in));
             case 6 -> new Done();
-            default -> new Return(in.readHash("pieces root"));
+            case 7 -> new Return(in.readHash("pieces root"));
+            default -> new Purge(in.readHash("model"));
         });
     }
 

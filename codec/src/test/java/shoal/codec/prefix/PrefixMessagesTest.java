@@ -35,6 +35,7 @@ class PrefixMessagesTest {
                 new PrefixMessage.Restore(subject, place, List.of(loan, loan)),
                 new PrefixMessage.Keep(subject, place),
                 new PrefixMessage.Return(HASH),
+                new PrefixMessage.Purge(HASH),
                 new PrefixMessage.Done())) {
             check(message, message.toFrame().message(), bytes -> PrefixMessage.of(new Frame.Prefix(bytes)));
         }

@@ -179,6 +179,14 @@ final class KeptPrefixes {
         }
     }
 
+    /** A stage has lied. The later stages computed from its results, so no node's kept prefixes can be believed. */
+    void purge() {
+        unread.clear();
+        if (stages != null) {
+            stages.purge(model);
+        }
+    }
+
     void failed(long session) {
         unread.remove(session);
     }

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.prefix.Coverage;
@@ -169,6 +170,14 @@ final class PipelinePrefixes {
                         new PrefixMessage.Return(loan.piecesRoot()),
                         PrefixMessage.Done.class,
                         STAGE_FINDS)));
+    }
+
+    void purge(Hash256 model) {
+        peers.connected()
+                .onSuccess(connected -> connected.stream()
+                        .filter(node -> node.role() == Role.NODE)
+                        .forEach(node ->
+                                ask(node.id(), new PrefixMessage.Purge(model), PrefixMessage.Done.class, FILE_WORK)));
     }
 
     /** Each node logs it if it cannot. */

@@ -284,6 +284,15 @@ public final class PrefixShelf {
         makeRoom(0);
     }
 
+    /** Deletes the automatic prefixes of a model. */
+    synchronized void purge(Hash256 model) throws IOException {
+        for (Entry entry : entries()) {
+            if (!entry.isMade() && entry.header().kind().model().equals(model)) {
+                Files.deleteIfExists(entry.path());
+            }
+        }
+    }
+
     /** Deletes what a node that was killed has left, and applies a quota that was lowered. */
     void tidy() throws IOException {
         for (String ending : List.of(PrefixWriter.UNFINISHED, StoredFile.LOAN)) {

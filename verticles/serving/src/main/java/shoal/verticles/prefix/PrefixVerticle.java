@@ -114,6 +114,7 @@ public final class PrefixVerticle extends VerticleBase {
         return switch (question) {
             case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject()), false);
             case PrefixMessage.Lend lend -> lend(lend);
+            case PrefixMessage.Purge purge -> purge(purge.model());
             case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
                 sessions(restore.place(), coordinator)
@@ -143,6 +144,16 @@ public final class PrefixVerticle extends VerticleBase {
                 shelf.sources(kind(subject), subject.pages()).stream()
                         .map(PrefixChoice.Source::coverage)
                         .toList());
+    }
+
+    /** It runs behind the writes that are under way, so that these are deleted too. */
+    private Future<PrefixMessage.Done> purge(Hash256 model) {
+        return writer.executeBlocking(
+                () -> {
+                    shelf.purge(model);
+                    return new PrefixMessage.Done();
+                },
+                false);
     }
 
     private Future<PrefixMessage.Lent> lend(PrefixMessage.Lend lend) {
