@@ -55,6 +55,7 @@ class HouseTest {
             "verticles.piecefetcher",
             "verticles.shardloader",
             "verticles.inferencestage",
+            "verticles.holders",
             "verticles.command",
             "verticles.guard",
             "verticles.fileserver",
@@ -303,7 +304,39 @@ class HouseTest {
                 "bridge.model.text",
                 "bridge.model.sampling");
         may("verticles.inferencestage", "bridge.expert", "codec.expert", "verticles.experts");
-        may("verticles.experts", "bridge.expert", "bridge.model", "codec.base", "codec.expert", "verticles.bus");
+        may("codec.holders", "codec.base", "codec.expert", "codec.metainfo");
+        for (String user : List.of(
+                "codec.command",
+                "codec.pipeline",
+                "verticles.bus",
+                "verticles.config",
+                "verticles.piecefetcher",
+                "verticles.cli.swarm")) {
+            may(user, "codec.expert");
+        }
+        may("codec.pipeline", "codec.command", "codec.gguf");
+        may("verticles.shardloader", "codec.expert", "verticles.experts");
+        may(
+                "verticles.experts",
+                "verticles.bus",
+                "verticles.config",
+                "verticles.peer",
+                "verticles.store",
+                "codec.base",
+                "codec.wire");
+        may("verticles.holders", "verticles.experts", "bridge.model.arch", "codec.gguf");
+        for (String user : List.of("verticles.experts", "verticles.holders")) {
+            may(
+                    user,
+                    "bridge.expert",
+                    "bridge.kernel",
+                    "bridge.model",
+                    "codec.command",
+                    "codec.expert",
+                    "codec.holders",
+                    "codec.metainfo",
+                    "codec.swarm");
+        }
         may("verticles.coordinator", "codec.expert");
         may("verticles.command", "codec.command", "codec.metainfo");
         may("verticles.guard", "codec.command");
@@ -311,7 +344,7 @@ class HouseTest {
         may("verticles.cli", "codec.swarm");
         may("verticles.launcher", "codec.metainfo");
         may("verticles.swarm", "verticles.link", "verticles.store", "codec.metainfo");
-        may("verticles.demo", "codec.gguf");
+        may("verticles.demo", "codec.gguf", "codec.expert", "bridge.model");
         may("verticles.shardloader", "verticles.hub");
         may("bridge.vision", "bridge.kernel", "bridge.kernel.host", "bridge.model", "bridge.model.text");
         may("bridge.vision", "codec.base", "codec.gguf");
@@ -481,6 +514,7 @@ class HouseTest {
         may("bench.experts", "bridge.expert", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");
         may("bench.experts", "codec.expert", "codec.gguf", "codec.wire", "verticles.cli", "verticles.inferencestage");
         may("bench.experts", "bench.race", "bench.report", "bridge.make");
+        may("bench.experts", "codec.command", "codec.holders", "verticles.experts", "verticles.path");
         may("bench.nat", "bench.report", "verticles.cli", "verticles.identity", "verticles.peer", "verticles.quic");
         may("bench.nat", "codec.base", "codec.wire");
         may("bench.precision", "bench.report", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.model.arch");

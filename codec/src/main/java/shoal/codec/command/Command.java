@@ -10,6 +10,8 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -339,10 +341,47 @@ public sealed interface Command {
             Status.NAME,
             ExecuteTask.NAME,
             StandBy.NAME,
+            ShareExperts.NAME,
             Generate.NAME,
             PingPeers.NAME,
             Trace.NAME,
             ShardLoaded.NAME,
             ShardProgress.NAME,
             NodeReady.NAME);
+
+    /**
+     * Tells a node what it does with the experts of a file. It replaces the last such command for that file.
+     *
+     * @param file the name to store the file under
+     * @param share what the node holds in memory for others; its profile's share goes first
+     * @param computes whether the node is to compute layers of the file
+     * @param privateLayers whose rows and choices of experts only the private nodes may see
+     */
+    record ShareExperts(
+            Hash256 piecesRoot,
+            String file,
+            long size,
+            ExpertShare share,
+            boolean computes,
+            List<Integer> privateLayers,
+            List<NodeId> privateNodes)
+            implements Command {
+        public static final String NAME = "SHARE_EXPERTS";
+
+        public ShareExperts {
+            requireText("file", file, MAX_NAME_BYTES);
+            requireRange("size", size, 0, Long.MAX_VALUE);
+            privateLayers = List.copyOf(privateLayers);
+            privateNodes = List.copyOf(privateNodes);
+        }
+
+        public boolean allows(NodeId peer, int layer) {
+            return !privateLayers.contains(layer) || privateNodes.contains(peer);
+        }
+
+        @Override
+        public String name() {
+            return NAME;
+        }
+    }
 }

@@ -15,6 +15,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Sampling;
 import tools.jackson.core.JacksonException;
@@ -115,6 +116,15 @@ public final class EnvelopeCodec {
                 if (unload.infoHash() != null) {
                     params.put("info_hash", unload.infoHash().toHex());
                 }
+            }
+            case Command.ShareExperts order -> {
+                params.put("info_hash", order.piecesRoot().toHex())
+                        .put("file", order.file())
+                        .put("size", order.size())
+                        .put("share", order.share().toString())
+                        .put("computes", order.computes());
+                order.privateLayers().forEach(params.putArray("private_layers")::add);
+                order.privateNodes().stream().map(NodeId::toHex).forEach(params.putArray("private_nodes")::add);
             }
             case Command.ListFiles() -> {}
             case Command.GetCapabilities() -> {}
@@ -256,9 +266,13 @@ public final class EnvelopeCodec {
                     has.architectures().forEach(capabilities.putArray("architectures")::add);
                 }
                 if (has.paging() != null) {
-                    capabilities
+                    ObjectNode paging = capabilities
                             .putObject("paging")
                             .put("limit_bytes", has.paging().limitBytes());
+                    ExpertShare holds = has.paging().holds();
+                    if (holds != null) {
+                        paging.put("holds", holds.toString());
+                    }
                 }
                 if (!has.name().isEmpty()) {
                     capabilities.put("name", has.name());
@@ -271,6 +285,7 @@ public final class EnvelopeCodec {
                                 .put("way", link.way())
                                 .put("why", link.why()));
             }
+            case Result.ExpertsShared() -> json.put("status", "accepted");
             case Result.RoundTrips trips -> {
                 ArrayNode peers = json.putArray("peers");
                 for (Result.RoundTrip trip : trips.peers()) {
@@ -507,6 +522,15 @@ public final class EnvelopeCodec {
                         params.layers("layers"),
                         params.hash("info_hash"),
                         params.list("neighbours", Fields::asContact));
+            case Command.ShareExperts.NAME ->
+                new Command.ShareExperts(
+                        params.hash("info_hash"),
+                        params.text("file"),
+                        params.longValue("size"),
+                        ExpertShare.parse(params.text("share")),
+                        params.flagOr("computes", false),
+                        params.integers("private_layers"),
+                        params.hashes("private_nodes").stream().map(NodeId::new).toList());
             case Command.NodeReady.NAME -> new Command.NodeReady();
             case Command.Generate.NAME ->
                 new Command.Generate(
@@ -613,6 +637,7 @@ public final class EnvelopeCodec {
                         file -> new Result.FileInfo(
                                 file.hash("info_hash"), file.text("filename"), file.longValue("size"))));
             case Command.GetCapabilities.NAME -> capabilities(json);
+            case Command.ShareExperts.NAME -> new Result.ExpertsShared();
             case Command.Status.NAME ->
                 new Result.State(
                         json.node("node_id"),
@@ -707,7 +732,12 @@ public final class EnvelopeCodec {
                                 "links",
                                 link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
                         : List.of(),
-                has.has("paging") ? new Result.Paging(has.object("paging").longValue("limit_bytes")) : null);
+                has.has("paging") ? paging(has.object("paging")) : null);
+    }
+
+    private static Result.Paging paging(Fields json) {
+        return new Result.Paging(
+                json.longValue("limit_bytes"), json.has("holds") ? ExpertShare.parse(json.text("holds")) : null);
     }
 
     /** Skips names that only a later version knows. */

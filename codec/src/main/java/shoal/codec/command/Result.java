@@ -11,6 +11,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
@@ -305,8 +306,19 @@ public sealed interface Result {
         }
     }
 
-    /** @param limitBytes as {@code compute.expertBytes}: 0 if the node pages experts only where they do not fit */
-    record Paging(long limitBytes) {
+    /** To SHARE_EXPERTS. The node fetches and loads its share afterwards. */
+    record ExpertsShared() implements Result {}
+
+    /**
+     * @param limitBytes as {@code compute.expertBytes}: 0 if the node pages experts only where they do not fit
+     * @param holds as {@code compute.holdExperts}
+     */
+    record Paging(long limitBytes, @Nullable ExpertShare holds) {
+        /** Whether its profile makes it a holder, which computes layers only where no other node can. */
+        public boolean isHolder() {
+            return holds != null && !holds.isEmpty();
+        }
+
         public Paging {
             Bounds.requireRange("limit_bytes", limitBytes, 0, Long.MAX_VALUE);
         }

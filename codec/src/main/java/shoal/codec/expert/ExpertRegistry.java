@@ -1,6 +1,7 @@
 package shoal.codec.expert;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -12,6 +13,7 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerBytes;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
 
@@ -31,6 +33,7 @@ public final class ExpertRegistry {
 
     private final @Nullable Gguf header;
     private final NavigableMap<Integer, List<TensorInfo>> stacks;
+    private final List<Integer> layers;
     private final int experts;
     private final int used;
 
@@ -38,6 +41,7 @@ public final class ExpertRegistry {
             @Nullable Gguf header, NavigableMap<Integer, List<TensorInfo>> stacks, int experts, int used) {
         this.header = header;
         this.stacks = stacks;
+        layers = List.copyOf(stacks.keySet());
         this.experts = experts;
         this.used = used;
     }
@@ -82,7 +86,7 @@ public final class ExpertRegistry {
 
     /** The layers that have experts, rising. */
     public List<Integer> layers() {
-        return List.copyOf(stacks.keySet());
+        return layers;
     }
 
     public int expertsPerLayer() {
@@ -103,6 +107,23 @@ public final class ExpertRegistry {
         return stacks.keySet().stream()
                 .flatMap(layer -> IntStream.range(0, experts).mapToObj(expert -> new ExpertId(layer, expert)))
                 .toList();
+    }
+
+    /** An expert's place in {@link #all}. */
+    public int indexOf(ExpertId id) {
+        return Collections.binarySearch(layers, id.layer()) * experts + id.expert();
+    }
+
+    /** What a node needs of a file to run these layers with only a share of their experts on its disk. */
+    public List<ByteRange> rangesWith(ExpertShare share, LayerRange range) {
+        Gguf file = Objects.requireNonNull(header);
+        var places = new TensorPlaces(file);
+        var ranges = new ArrayList<>(List.of(LayerBytes.header(file)));
+        file.tensors().stream()
+                .filter(tensor -> places.isNeeded(tensor.name(), range) && !holds(tensor))
+                .forEach(tensor -> ranges.add(new ByteRange(file.fileOffset(tensor), tensor.sizeBytes())));
+        within(range).all().stream().filter(id -> share.contains(id.expert())).forEach(id -> ranges.addAll(ranges(id)));
+        return ranges;
     }
 
     public boolean contains(ExpertId id) {

@@ -46,6 +46,12 @@ public final class TensorPlaces {
         return ratios != null && ratios.length > count ? count : count - drafts;
     }
 
+    /** The layers that a file has: a shard's range, or all. */
+    public static LayerRange layersIn(Gguf file) {
+        return new LayerRange(
+                file.intValue(ShardKeys.LAYERS_FIRST, 0), file.intValue(ShardKeys.LAYERS_LAST, layerCount(file) - 1));
+    }
+
     public int layers() {
         return layers;
     }

@@ -60,6 +60,29 @@ public final class PlanReport {
         return report;
     }
 
+    /** The ways to place a mixture that fit, and which of them is taken. */
+    public static Map<String, Object> of(MixturePlanner.Choice choice, Function<NodeId, String> names) {
+        var report = new LinkedHashMap<String, Object>();
+        report.put("chosen", choice.chosen().kind().name().toLowerCase(Locale.ROOT));
+        report.put("disk_bytes_per_second", MixturePlanner.DISK_BYTES_PER_SECOND);
+        for (MixturePlanner.Option option : choice.options()) {
+            var shares = new LinkedHashMap<String, String>();
+            option.shares().forEach((node, share) -> shares.put(names.apply(node), share.toString()));
+            var entry = new LinkedHashMap<String, Object>();
+            entry.put("ms_per_token", millis(option.tokenNanos()));
+            entry.put("experts_in_memory", option.inMemory());
+            entry.put(
+                    "nodes",
+                    option.plan().runs().stream()
+                            .map(run -> names.apply(run.node()))
+                            .distinct()
+                            .toList());
+            entry.put("shares", shares);
+            report.put(option.kind().name().toLowerCase(Locale.ROOT), entry);
+        }
+        return report;
+    }
+
     private static List<Map<String, Object>> nodes(
             List<LayerRange> parts,
             PlacementPlanner.Question question,

@@ -14,6 +14,8 @@ public enum Feature {
     COMMANDS(StreamKind.COMMAND),
     /** The sender belongs to a swarm with invitations, and takes {@link StreamKind#MEMBERS}. */
     MEMBERS(StreamKind.MEMBERS),
+    /** The sender knows {@link StreamKind#EXPERTS}; it may still refuse such streams. */
+    EXPERTS(null),
     /** The sender takes {@link Frame.ExpertReport} and {@link ErrorCode#WAITING} from stages. */
     PAGING(StreamKind.STAGE),
     /** The sender takes {@link StreamKind#RELAY}. */

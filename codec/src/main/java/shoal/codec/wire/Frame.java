@@ -52,6 +52,13 @@ public sealed interface Frame {
         return bytes;
     }
 
+    /** The reverse of {@link #floats(float[], int, int)}. */
+    static float[] toFloats(ByteBuffer bytes) {
+        var values = new float[bytes.remaining() / Float.BYTES];
+        bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer().get(values);
+        return values;
+    }
+
     // ---------------------------------------------------------------------------------------------- CONTROL
 
     /**
@@ -1589,6 +1596,87 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.ORDER;
+        }
+    }
+
+    // ---------------------------------------------------------------------------------------------- EXPERTS
+
+    /** Asks for {@link ExpertsHeld} now and at every change. It may be sent again, to see whether the peer still answers. */
+    record FollowExperts(Hash256 piecesRoot, int pieceLength) implements Frame {
+
+        @Override
+        public FrameType type() {
+            return FrameType.FOLLOW_EXPERTS;
+        }
+    }
+
+    /**
+     * One bit for each expert of the file, layer after layer, the lowest bit of a byte first.
+     *
+     * @param order of its sums; empty if it computes no experts for the reader
+     */
+    record ExpertsHeld(String order, ByteBuffer inMemory, ByteBuffer onDisk) implements Frame {
+        public static final int MAX_BITS_BYTES = 128 << 10;
+
+        public ExpertsHeld {
+            requireText("order", order, MAX_TEXT_BYTES);
+            requireRange("bytes of experts in memory", inMemory.remaining(), 0, MAX_BITS_BYTES);
+            requireRange("bytes of experts on disk", onDisk.remaining(), 0, MAX_BITS_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EXPERTS_HELD;
+        }
+    }
+
+    /** Asks for one expert, on a stream of its own. */
+    record RequestExpert(Hash256 piecesRoot, int layer, int expert) implements Frame {
+
+        @Override
+        public FrameType type() {
+            return FrameType.REQUEST_EXPERT;
+        }
+    }
+
+    /** The next bytes of an expert's parts, each between the margins that prove it. */
+    record ExpertData(boolean fromMemory, ByteBuffer bytes) implements Frame {
+        public static final int MAX_BYTES = 256 << 10;
+
+        public ExpertData {
+            requireRange("bytes of an expert", bytes.remaining(), 1, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EXPERT_DATA;
+        }
+    }
+
+    /** Asks the followed peer to compute an expert. @param rows little-endian F32 */
+    record RunExpert(int number, int layer, int expert, ByteBuffer rows) implements Frame {
+        public static final int MAX_BYTES = 2 << 20;
+
+        public RunExpert {
+            requireRange("bytes of rows", rows.remaining(), Float.BYTES, MAX_BYTES);
+            requireRange("bytes after the last value", rows.remaining() % Float.BYTES, 0, 0);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.RUN_EXPERT;
+        }
+    }
+
+    /** @param rows as many bytes as were sent, or none if the peer declines */
+    record ExpertResult(int number, ByteBuffer rows) implements Frame {
+        public ExpertResult {
+            requireRange("bytes of rows", rows.remaining(), 0, RunExpert.MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.EXPERT_RESULT;
         }
     }
 

@@ -214,6 +214,25 @@ public final class FrameDecoder {
                         c.readHash("pieces root"),
                         c.readVarint("first block", 0, Varint.MAX),
                         c.readSlice("data", c.remaining()));
+            case FOLLOW_EXPERTS ->
+                new Frame.FollowExperts(
+                        c.readHash("pieces root"), (int) c.readVarint("piece length", 0, Integer.MAX_VALUE));
+            case EXPERTS_HELD ->
+                new Frame.ExpertsHeld(
+                        c.readText("order", Frame.MAX_TEXT_BYTES),
+                        ByteBuffer.wrap(c.readSizedBytes("in memory", Frame.ExpertsHeld.MAX_BITS_BYTES)),
+                        ByteBuffer.wrap(c.readSizedBytes("on disk", Frame.ExpertsHeld.MAX_BITS_BYTES)));
+            case REQUEST_EXPERT ->
+                new Frame.RequestExpert(
+                        c.readHash("pieces root"), c.readUnsignedShort("layer"), c.readUnsignedShort("expert"));
+            case EXPERT_DATA -> new Frame.ExpertData(readFlag(c, "from memory"), c.readSlice("bytes", c.remaining()));
+            case RUN_EXPERT ->
+                new Frame.RunExpert(
+                        c.readInt("number"),
+                        c.readUnsignedShort("layer"),
+                        c.readUnsignedShort("expert"),
+                        c.readSlice("rows", c.remaining()));
+            case EXPERT_RESULT -> new Frame.ExpertResult(c.readInt("number"), c.readSlice("rows", c.remaining()));
             case PIECE_REFUSED ->
                 new Frame.PieceRefused(
                         c.readHash("pieces root"),

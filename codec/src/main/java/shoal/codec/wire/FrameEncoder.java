@@ -39,6 +39,9 @@ public final class FrameEncoder {
     private static @Nullable ByteBuffer bulkOf(Frame frame) {
         return switch (frame) {
             case Frame.PieceData data -> data.data();
+            case Frame.ExpertData data -> data.bytes();
+            case Frame.RunExpert run -> run.rows();
+            case Frame.ExpertResult result -> result.rows();
             case Frame.Activation activation -> activation.values();
             case Frame.Embed texts -> texts.input();
             case Frame.Embedded result -> result.vectors();
@@ -112,6 +115,14 @@ public final class FrameEncoder {
             case Frame.RequestPiece f ->
                 w.putHash(f.piecesRoot()).putVarint(f.firstBlock()).putVarint(f.blockCount());
             case Frame.PieceData f -> w.putHash(f.piecesRoot()).putVarint(f.firstBlock());
+            case Frame.FollowExperts f -> w.putHash(f.piecesRoot()).putVarint(f.pieceLength());
+            case Frame.ExpertsHeld f ->
+                w.putText(f.order()).putSizedBytes(Frame.copy(f.inMemory())).putSizedBytes(Frame.copy(f.onDisk()));
+            case Frame.RequestExpert f ->
+                w.putHash(f.piecesRoot()).putShort(f.layer()).putShort(f.expert());
+            case Frame.ExpertData f -> w.putByte(f.fromMemory() ? 1 : 0);
+            case Frame.RunExpert f -> w.putInt(f.number()).putShort(f.layer()).putShort(f.expert());
+            case Frame.ExpertResult f -> w.putInt(f.number());
             case Frame.PieceRefused f ->
                 w.putHash(f.piecesRoot())
                         .putVarint(f.firstBlock())

@@ -105,6 +105,13 @@ public enum FrameType {
     PATH_OFFER(0xb8, StreamKind.CONTROL, 8 * 1024),
     PUNCH_AT(0xb9, StreamKind.CONTROL, 8),
 
+    FOLLOW_EXPERTS(0xc0, StreamKind.EXPERTS, 40),
+    EXPERTS_HELD(0xc1, StreamKind.EXPERTS, 2 * Frame.ExpertsHeld.MAX_BITS_BYTES + 2 * 1024),
+    REQUEST_EXPERT(0xc2, StreamKind.EXPERTS, 48),
+    EXPERT_DATA(0xc3, StreamKind.EXPERTS, Frame.ExpertData.MAX_BYTES + 1),
+    RUN_EXPERT(0xc4, StreamKind.EXPERTS, Frame.RunExpert.MAX_BYTES + 24),
+    EXPERT_RESULT(0xc5, StreamKind.EXPERTS, Frame.RunExpert.MAX_BYTES + 8),
+
     ASK_WAKE_OFFER(0xe0, StreamKind.WAKE, 0),
     WAKE_OFFER(0xe1, StreamKind.WAKE, 16),
     WAKE_NEIGHBOUR(0xe2, StreamKind.WAKE, 16),

@@ -34,6 +34,8 @@ public enum StreamKind {
     RELAY(13),
     /** Sleeping machines are woken for a request. */
     WAKE(14),
+    /** Nodes tell which experts they hold, hand them out, and compute them for each other. */
+    EXPERTS(15),
     /** A coordinator has nodes find, lend, restore and keep the state of a prompt's beginning. */
     PREFIX(16),
     /** A coordinator has stages sign their work and other nodes recompute it; one question a stream. */

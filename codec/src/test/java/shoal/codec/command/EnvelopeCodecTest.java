@@ -17,6 +17,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Sampling;
 import tools.jackson.databind.json.JsonMapper;
@@ -172,6 +173,8 @@ class EnvelopeCodecTest {
                 new Command.ShardProgress(3, 10, 20, 5, 2),
                 new Command.StandBy(3, new LayerRange(4, 7), HASH, List.of(CONTACT, CONTACT)),
                 new Command.StandBy(0, new LayerRange(0, 0), HASH, List.of()),
+                new Command.ShareExperts(
+                        HASH, "a.gguf", 9, ExpertShare.parse("0-3,8"), true, List.of(0, 7), List.of(CONTACT.id())),
                 new Command.NodeReady());
     }
 
@@ -231,6 +234,7 @@ class EnvelopeCodecTest {
                                 new Result.HeldCopies(Map.of(5L, 16, -5L, 4096), 1_700))),
                 new Envelope.Success("EXECUTE_TASK", "r", Result.TaskAccepted.outranked(-1, 2, 7)),
                 new Envelope.Success("STAND_BY", "r", new Result.StandsBy(3)),
+                new Envelope.Success("SHARE_EXPERTS", "r", new Result.ExpertsShared()),
                 new Envelope.Success("GENERATE", "r", new Result.Generated(List.of(1), List.of(2, 3), " text", "eos")));
     }
 

@@ -218,6 +218,12 @@ class FrameTest {
                 new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
+                new Frame.FollowExperts(HASH, 65_536),
+                new Frame.ExpertsHeld("sums", ByteBuffer.wrap(new byte[] {5}), ByteBuffer.wrap(new byte[] {15, 1})),
+                new Frame.RequestExpert(HASH, 3, 7),
+                new Frame.ExpertData(true, ByteBuffer.allocate(3)),
+                new Frame.RunExpert(9, 3, 7, ByteBuffer.allocate(8)),
+                new Frame.ExpertResult(9, ByteBuffer.allocate(8)),
                 new Frame.EncodePicture(
                         new Frame.FileEntry(HASH, HASH, "mmproj.gguf", 9), 2, 1, ByteBuffer.allocate(6)),
                 new Frame.PictureVectors(ByteBuffer.allocate(8)),

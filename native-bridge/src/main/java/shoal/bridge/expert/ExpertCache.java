@@ -135,8 +135,15 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         return usage;
     }
 
+    /** Adds a listener. */
     public void listen(ExpertEvent.Listener told) {
-        locked(() -> listener = told);
+        locked(() -> {
+            ExpertEvent.Listener earlier = listener;
+            return listener = (event, id) -> {
+                earlier.on(event, id);
+                told.on(event, id);
+            };
+        });
     }
 
     public ExpertCounts counts() {
@@ -488,8 +495,12 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
             }
         }
         while (prefetching < MOST_PREFETCHING && !(guessed.isEmpty() && announced.isEmpty())) {
-            CachedExpert expert = (guessed.isEmpty() ? announced : guessed).removeFirst();
-            if (expert.state == State.ABSENT && !needed.contains(expert) && takeSlot(expert, false)) {
+            boolean isGuess = !guessed.isEmpty();
+            CachedExpert expert = (isGuess ? guessed : announced).removeFirst();
+            if (expert.state == State.ABSENT
+                    && !needed.contains(expert)
+                    && (!isGuess || source.isWorthPrefetching(expert.id))
+                    && takeSlot(expert, false)) {
                 expert.unproven = !expert.pinned;
 
                 prefetching++;

@@ -20,6 +20,11 @@ public interface ExpertSource extends AutoCloseable {
         return null;
     }
 
+    /** False for an expert that would be computed elsewhere. It is called under the cache's lock, so it must be quick. */
+    default boolean isWorthPrefetching(ExpertId id) {
+        return true;
+    }
+
     /** Makes reads that are under way end soon. */
     @Override
     default void close() {}

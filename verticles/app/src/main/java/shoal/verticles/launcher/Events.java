@@ -4,6 +4,7 @@ import java.io.PrintStream;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -51,6 +52,21 @@ final class Events {
                                 stages(ready.stages()),
                                 "spares",
                                 stages(ready.spares()))));
+        bus.listen(
+                Addresses.EXPERTS_PAGED,
+                paged -> emit(
+                        "experts",
+                        Map.of(
+                                "first_layer",
+                                paged.layers().first(),
+                                "map",
+                                paged.map(),
+                                "counts",
+                                paged.counts(),
+                                "by_holder",
+                                paged.byHolder().entrySet().stream()
+                                        .collect(Collectors.toMap(
+                                                each -> each.getKey().toHex(), Map.Entry::getValue)))));
     }
 
     /** The demo shows these numbers, and programs that read the lines rely on them. */

@@ -31,6 +31,7 @@ import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.guard.GuardVerticle;
+import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.link.LinkVerticle;
@@ -100,10 +101,14 @@ record RoleVerticles(
         }
         all.addAll(fetching());
         all.add(new PrefillVerticle(quic, bus, profile, stages == null ? null : stages.order()));
+        if (role != Role.COORDINATOR) {
+            all.add(quic.beside(
+                    new HoldersVerticle(quic, bus, profile, files, stages == null ? null : stages.experts())));
+        }
         if (stages != null) {
             all.add(new PrefixVerticle(computing, bus, profile, files));
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));
-            all.add(new ShardLoaderVerticle(quic, bus, profile, files));
+            all.add(new ShardLoaderVerticle(quic, bus, profile, files, stages.experts()));
             all.add(new ProjectorVerticle(computing, bus, profile, files));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(), software));

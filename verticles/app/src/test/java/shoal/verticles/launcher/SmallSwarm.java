@@ -67,15 +67,21 @@ final class SmallSwarm implements AutoCloseable {
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
     private final Map<String, java.util.concurrent.Future<?>> runs = new HashMap<>();
     private final Path directory;
+    private final Path model;
     private final String cluster = "cluster.name=small-" + UUID.randomUUID();
     private final Map<String, RoleProcess> processes = new LinkedHashMap<>();
     private final List<UdpPath> paths = new ArrayList<>();
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
     SmallSwarm(Path directory) throws Exception {
+        this(directory, MODEL);
+    }
+
+    SmallSwarm(Path directory, Path model) throws Exception {
         this.directory = directory;
+        this.model = model;
         Path seeds = Files.createDirectory(directory.resolve("seeds"));
-        Files.copy(MODEL, seeds.resolve("stories.gguf"));
+        Files.copy(model, seeds.resolve("stories.gguf"));
         start(Role.RENDEZVOUS, "rendezvous", "store.seedDirectory=" + seeds);
     }
 
@@ -114,7 +120,7 @@ final class SmallSwarm implements AutoCloseable {
                 .set("cluster.drainSeconds=0")
                 .set("compute.device=cpu")
                 .set("compute.threads=1");
-        if (role != Role.RENDEZVOUS) {
+        if (processes.containsKey("rendezvous")) {
             reader.set("bootstrap=" + address("rendezvous"));
         }
         Stream.of(keys).forEach(reader::set);
@@ -189,7 +195,7 @@ final class SmallSwarm implements AutoCloseable {
     void assertAnswers(int tokens, Sampling sampling, Runnable midway) throws Exception {
         String prompt = "Once upon a time";
         List<Integer> expected;
-        try (ModelFile file = ModelFile.open(MODEL);
+        try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.providerFor("auto", "cpu"), 1, 0))
                         .kernels();
                 var alone = LocalGenerator.open(file, new StageSettings(kernels, 512, CacheType.F16))) {
@@ -205,6 +211,10 @@ final class SmallSwarm implements AutoCloseable {
                     });
             assertEquals(expected, answer.tokens());
         }
+    }
+
+    RoleProcess.Running running(String name) {
+        return processes.get(name).running();
     }
 
     Endpoint address(String name) throws IOException {

@@ -154,11 +154,15 @@ final class Fetch implements Sources.Listener {
 
     /** Ends a fetch that nobody waits for, in favour of another part of its file. Returns whether it has ended. */
     boolean giveWayTo(Local.Part other) {
-        if (part() instanceof Local.Part.Rest && !other.equals(part()) && !finishing && !over) {
+        if (urgency(part()) < urgency(other) && !finishing && !over) {
             gaveWay = true;
             fail("another part of it goes first");
         }
         return gaveWay;
+    }
+
+    private static int urgency(Local.Part part) {
+        return part instanceof Local.Part.Rest ? 0 : part instanceof Local.Part.Experts ? 1 : 2;
     }
 
     boolean gaveWay() {

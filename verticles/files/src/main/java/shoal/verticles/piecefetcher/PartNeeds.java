@@ -5,9 +5,11 @@ import java.lang.foreign.Arena;
 import java.nio.channels.FileChannel;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Function;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.LayerBytes;
@@ -31,8 +33,13 @@ final class PartNeeds {
         return switch (part) {
             case Local.Part.Whole _, Local.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
             case Local.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
-            case Local.Part.Header() -> ofModel(file, pieces, null);
-            case Local.Part.Layers layers -> ofModel(file, pieces, layers);
+            case Local.Part.Header() -> ofModel(file, pieces, model -> List.of(LayerBytes.header(model)));
+            case Local.Part.Layers(var layers) ->
+                ofModel(file, pieces, model -> LayerBytes.of(model, pieces.length(), layers));
+            case Local.Part.Trunk(var layers) ->
+                ofModel(file, pieces, model -> ExpertRegistry.of(model).rangesWith(ExpertShare.NONE, layers));
+            case Local.Part.Experts(var layers, var share) ->
+                ofModel(file, pieces, model -> ExpertRegistry.of(model).rangesWith(share, layers));
         };
     }
 
@@ -51,7 +58,8 @@ final class PartNeeds {
         return of(file, part);
     }
 
-    private static Need ofModel(StoredFile file, Pieces pieces, Local.Part.@Nullable Layers layers) throws IOException {
+    private static Need ofModel(StoredFile file, Pieces pieces, Function<Gguf, List<ByteRange>> ranges)
+            throws IOException {
         int missing = file.verified().nextClear(0);
         long here = missing < 0 ? pieces.length() : pieces.offsetOf(missing);
         if (here == 0) {
@@ -68,12 +76,7 @@ final class PartNeeds {
         }
         return switch (start) {
             case GgufReader.Start.Partial(long needed) -> start(pieces, Math.max(needed, 2 * here));
-            case GgufReader.Start.Whole(Gguf model) -> {
-                List<ByteRange> ranges = layers == null
-                        ? List.of(LayerBytes.header(model))
-                        : LayerBytes.of(model, pieces.length(), layers.layers());
-                yield new Need(StoredFile.covering(pieces, ranges), true);
-            }
+            case GgufReader.Start.Whole(Gguf model) -> new Need(StoredFile.covering(pieces, ranges.apply(model)), true);
         };
     }
 

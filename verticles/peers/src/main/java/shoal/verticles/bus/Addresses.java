@@ -99,6 +99,11 @@ public final class Addresses {
     /** The inference stage answers. */
     public static final Ask<Command.StandBy, Result.StandsBy> STAND_BY = new Ask<>("local.stand-by");
 
+    public static final Ask<Command.ShareExperts, Result.ExpertsShared> SHARE_EXPERTS =
+            new Ask<>("local.share-experts");
+
+    public static final Topic<Local.ExpertsPaged> EXPERTS_PAGED = new Topic<>("local.experts-paged");
+
     /** The inference stage answers. */
     public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
 

@@ -23,6 +23,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
@@ -123,6 +124,12 @@ public sealed interface Local {
 
         /** The header and the tensors of some layers of a model; of a shard, all of it. */
         record Layers(LayerRange layers) implements Part {}
+
+        /** The header and some layers of a mixture without their routed experts. */
+        record Trunk(LayerRange layers) implements Part {}
+
+        /** The trunk and a share of its experts, with nobody waiting: the fetch pauses while somebody waits for another part. */
+        record Experts(LayerRange layers, ExpertShare share) implements Part {}
     }
 
     /**
@@ -252,6 +259,16 @@ public sealed interface Local {
         /** So many layers, from the first on, have been taken over: the stage waits for the next. */
         void layersReady(int count);
     }
+
+    /**
+     * What has happened to the experts of a stage.
+     *
+     * @param map for each layer one letter an expert, as {@code PagingMap} writes them
+     * @param counts of events since the stage opened, by their names in JSON
+     * @param byHolder how many experts each peer has sent or computed
+     */
+    record ExpertsPaged(LayerRange layers, List<String> map, Map<String, Long> counts, Map<NodeId, Long> byHolder)
+            implements Local {}
 
     /** The stage runs. */
     record StageOpened(LayerRange layers, long memoryBytes, String kernels) implements Local {}

@@ -19,6 +19,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.WebAddress;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ActivationType;
 
@@ -243,7 +244,18 @@ public record Profile(
             String cache,
             long replayBytes,
             long copyBytes,
-            long expertBytes) {
+            long expertBytes,
+            @Nullable String holdExperts,
+            String remoteExperts) {
+        /** Null if the coordinator decides. @throws ProfileException if it names no experts */
+        public @Nullable ExpertShare heldExperts() {
+            try {
+                return holdExperts == null ? null : ExpertShare.parse(holdExperts);
+            } catch (MalformedException wrong) {
+                throw new ProfileException("compute.holdExperts (--hold-experts): " + wrong.getMessage() + ".");
+            }
+        }
+
         public int threadCount() {
             return threads == 0 ? Runtime.getRuntime().availableProcessors() : threads;
         }
@@ -263,6 +275,7 @@ public record Profile(
             int sequences,
             int queue,
             @Nullable Integer placedFor,
+            String placeBy,
             boolean spares,
             boolean standby,
             int warmUpSeconds,

@@ -253,9 +253,10 @@ final class Greeting {
         if (!protocol(connection).allowsLaterFields()) {
             return Introduction.NONE;
         }
+        // Connections are made before the verticles that take these streams start.
         var features = new ArrayList<>(Feature.of(endpoint.takenKinds()));
-        features.add(
-                Feature.PREFIXES.text()); // Connections are made before the verticles that take these streams start.
+        features.add(Feature.PREFIXES.text());
+        features.add(Feature.EXPERTS.text());
         if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
             // A connection may be older than the verticle that takes the streams, and its node would never be audited.
             features.add(Feature.AUDIT.text());

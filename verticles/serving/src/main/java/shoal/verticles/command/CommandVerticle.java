@@ -129,6 +129,7 @@ public final class CommandVerticle extends VerticleBase {
             case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload);
             case Command.ExecuteTask task -> bus.ask(Addresses.EXECUTE_TASK, task);
             case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
+            case Command.ShareExperts order -> bus.ask(Addresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate);
             case Command.ShardLoaded _, Command.ShardProgress _, Command.NodeReady _ ->
                 Future.failedFuture(

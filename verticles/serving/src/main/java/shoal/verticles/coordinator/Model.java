@@ -170,8 +170,9 @@ record Model(
         return needs.experts();
     }
 
-    long expertBytes(LayerRange layers) {
-        return experts().within(layers).totalBytes();
+    /** Also of a split model. */
+    boolean isMixture() {
+        return kind.contains("/");
     }
 
     /** Of the file that has the shard. */

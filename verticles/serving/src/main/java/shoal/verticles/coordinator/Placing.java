@@ -27,13 +27,14 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.expert.ExpertSlots;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Moving;
 import shoal.codec.pipeline.Pace;
@@ -54,7 +55,6 @@ final class Placing {
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
     private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int MAX_PAIRWISE = 16;
-    private static final List<Double> RESIDENT_SHARES = List.of(0.75, 0.5, 0.25, 0.125, 0.0);
 
     /** Until then a node's own figures are of the time since. */
     private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
@@ -87,7 +87,7 @@ final class Placing {
      * @param model whose shards the plan's placement is about; of an unsplit model, cut as the plan says
      * @param placement for each of the model's shards its nodes
      * @param parts of the model as they were planned: its shards, or its layers
-     * @param residentShare of the experts, that the plan has memory for; below 1 the nodes page them
+     * @param mixture null for a dense model, and for a split one
      */
     record Planned(
             Model model,
@@ -95,14 +95,14 @@ final class Placing {
             List<LayerRange> parts,
             PlacementPlanner.Question question,
             PlacementPlan plan,
-            double residentShare) {
+            MixturePlanner.@Nullable Choice mixture) {
         /** For each of the model's shards who computes it. */
         List<NodeId> computing() {
             return placement.nodesByShard().stream().map(List::getFirst).toList();
         }
 
         /** Returns a plan that is clearly better than the present pipeline, or null. */
-        private @Nullable PlacementPlan betterThan(Way now, boolean pagesExperts) {
+        private @Nullable PlacementPlan betterThan(Way now) {
             var byPart = new ArrayList<List<NodeId>>();
             for (LayerRange part : parts) {
                 IntStream.range(0, now.cut().size())
@@ -113,9 +113,16 @@ final class Placing {
                 return null;
             }
             var standing = new Placement(byPart);
-            return pagesExperts && Moving.endsPaging(question, plan, standing)
-                    ? plan
-                    : Moving.choose(question, plan, standing);
+            boolean isDue = mixture != null
+                    && (shares().isEmpty()
+                            ? Moving.endsPaging(question, plan, standing)
+                            : !Set.copyOf(now.nodes()).equals(Set.copyOf(computing())));
+            return isDue ? plan : Moving.choose(question, plan, standing);
+        }
+
+        /** The experts that each node keeps; empty unless the model is placed by experts. */
+        Map<NodeId, ExpertShare> shares() {
+            return mixture == null ? Map.of() : mixture.chosen().shares();
         }
     }
 
@@ -124,8 +131,9 @@ final class Placing {
      *
      * @param better null if the layers stay
      * @param searchNanos what the search took, without the wait for other machines
+     * @param shares as {@link Planned#shares}, whether the layers move or stay
      */
-    record Improvement(@Nullable Planned better, long searchNanos) {}
+    record Improvement(@Nullable Planned better, long searchNanos, Map<NodeId, ExpertShare> shares) {}
 
     /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
     Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
@@ -140,13 +148,21 @@ final class Placing {
             return vertx.executeBlocking(
                     () -> {
                         long began = System.nanoTime();
-                        Planned best = compute(model, measured, links, sequences, false, false);
-                        PlacementPlan chosen =
-                                best.betterThan(now, !model.experts().isEmpty());
+                        Planned best = compute(
+                                model,
+                                measured,
+                                links,
+                                sequences,
+                                false,
+                                false,
+                                now.nodes().stream().distinct().count() == 1
+                                        ? now.nodes().getFirst()
+                                        : null);
+                        PlacementPlan chosen = best.betterThan(now);
                         Planned better = chosen == null
                                 ? null
-                                : cut(model, best.parts(), best.question(), chosen, best.residentShare());
-                        return new Improvement(better, System.nanoTime() - began);
+                                : cut(model, best.parts(), best.question(), chosen, best.mixture());
+                        return new Improvement(better, System.nanoTime() - began, best.shares());
                     },
                     false);
         });
@@ -167,35 +183,15 @@ final class Placing {
         return measured.compose(_ -> {
             Map<Set<NodeId>, Long> known = Map.copyOf(roundTrips);
             return vertx.executeBlocking(
-                    () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain), false);
+                    () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
         });
     }
 
-    /** A mixture that does not fit is placed with as large a share of its experts in memory as does. */
-    private Planned compute(
-            Model model,
-            List<Result.Capabilities> nodes,
-            LinkTimes links,
-            int sequences,
-            boolean keep,
-            boolean explain) {
-        try {
-            return compute(model, nodes, links, sequences, keep, explain, 1);
-        } catch (PlacementPlanner.NoPlacementException refusal) {
-            List<Result.Capabilities> paging =
-                    nodes.stream().filter(node -> node.paging() != null).toList();
-            for (double share : model.experts().isEmpty() || paging.isEmpty() ? List.<Double>of() : RESIDENT_SHARES) {
-                try {
-                    return compute(model, paging, links, sequences, keep, explain, share);
-                } catch (PlacementPlanner.NoPlacementException stillTooLittle) {
-                    refusal.addSuppressed(stillTooLittle);
-                }
-            }
-            throw explained(model, nodes, refusal);
-        }
-    }
-
-    /** Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide. */
+    /**
+     * Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide.
+     *
+     * @param trunk the node that runs all layers now, or null
+     */
     private Planned compute(
             Model model,
             List<Result.Capabilities> nodes,
@@ -203,22 +199,21 @@ final class Placing {
             int sequences,
             boolean keep,
             boolean explain,
-            double residentShare) {
+            @Nullable NodeId trunk) {
         // After a loss the same cut comes first: nobody opens layers anew for it.
         List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
                 ? List.of(model.shardParts(), model.finestParts())
                 : List.of(model.finestParts());
+        Map<NodeId, Result.Paging> paging = new HashMap<>();
+        nodes.stream().filter(node -> node.paging() != null).forEach(node -> paging.put(node.node(), node.paging()));
         PlacementPlanner.NoPlacementException refusal = null;
-        for (boolean withContext : residentShare % 1 == 0 ? new boolean[] {true, false} : new boolean[] {true}) {
+        for (boolean withContext : new boolean[] {true, false}) {
             for (List<LayerWeights.Part> parts : choices) {
                 List<LayerRange> ranges =
                         parts.stream().map(LayerWeights.Part::layers).toList();
                 var question = new PlacementPlanner.Question(
-                        parts.stream()
-                                .map(part -> part.memoryBytes()
-                                        - Math.round((1 - residentShare) * model.expertBytes(part.layers())))
-                                .toList(),
-                        candidates(model, parts, nodes, residentShare < 1),
+                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                        candidates(model, parts, nodes),
                         endpoint.nodeId(),
                         links,
                         sequences,
@@ -227,19 +222,29 @@ final class Placing {
                                 ? memory(model).cuts(ranges, profile.compute().contextLength())
                                 : CutCosts.NONE,
                         privacy(model, ranges));
+                MixturePlanner.Choice mixture = model.experts().isEmpty()
+                        ? null
+                        : new MixturePlanner(question, new MixturePlanner.Mixture(model.experts(), parts), paging)
+                                .choose(profile.coordinator().placeBy(), trunk);
+                PlacementPlanner.Question asked =
+                        mixture == null ? question : mixture.chosen().question();
                 try {
                     return cut(
                             model,
                             ranges,
-                            question,
-                            explain ? PlacementPlanner.explain(question) : PlacementPlanner.place(question),
-                            residentShare);
+                            asked,
+                            explain
+                                    ? PlacementPlanner.explain(asked)
+                                    : mixture == null
+                                            ? PlacementPlanner.place(asked)
+                                            : mixture.chosen().plan(),
+                            mixture);
                 } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
                     refusal = tooLittleMemory;
                 }
             }
         }
-        throw Objects.requireNonNull(refusal);
+        throw explained(model, nodes, Objects.requireNonNull(refusal));
     }
 
     /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
@@ -319,6 +324,9 @@ final class Placing {
                                 planned.question().partBytes(),
                                 planned.plan(),
                                 profile.compute().contextLength()));
+        if (planned.mixture() != null) {
+            report.put("mixture", PlanReport.of(planned.mixture(), NodeId::toHex));
+        }
         return report;
     }
 
@@ -327,9 +335,9 @@ final class Placing {
             List<LayerRange> ranges,
             PlacementPlanner.Question question,
             PlacementPlan plan,
-            double residentShare) {
+            MixturePlanner.@Nullable Choice mixture) {
         if (ranges.equals(model.shardRanges())) {
-            return new Planned(model, plan.placement(), ranges, question, plan, residentShare);
+            return new Planned(model, plan.placement(), ranges, question, plan, mixture);
         }
         var cuts = new ArrayList<LayerRange>();
         var placed = new ArrayList<List<NodeId>>();
@@ -339,7 +347,7 @@ final class Placing {
                     ranges.get(run.lastPart()).last()));
             placed.add(plan.placement().nodesByShard().get(run.firstPart()));
         }
-        return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan, residentShare);
+        return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan, mixture);
     }
 
     /** A node computes much slower than it did; its own figures will tell only later. */
@@ -364,8 +372,11 @@ final class Placing {
                 .toList());
     }
 
-    /** @param unfit as {@link Member#unfit} */
-    static Member member(Model model, Result.Capabilities node, String unfit) {
+    /**
+     * @param unfit as {@link Member#unfit}
+     * @param holdsExperts whether it has no memory for spare layers
+     */
+    static Member member(Model model, Result.Capabilities node, String unfit, boolean holdsExperts) {
         var loaded = new HashSet<LayerRange>();
         var onDisk = new HashSet<LayerRange>();
         for (ModelManifest.Shard shard : model.manifest().shards()) {
@@ -377,18 +388,19 @@ final class Placing {
                 onDisk.add(model.isUnsplit() ? new LayerRange(0, model.config().layers() - 1) : shard.layers());
             }
         }
-        return new Member(node.node(), memoryFor(model, node), node.pinnedShard(), loaded, onDisk, unfit);
+        return new Member(
+                node.node(), holdsExperts ? 0 : memoryFor(model, node), node.pinnedShard(), loaded, onDisk, unfit);
     }
 
     private static List<PlacementPlanner.Candidate> candidates(
-            Model model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes, boolean paged) {
+            Model model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes) {
         Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, nodes);
         return nodes.stream()
                 .map(node -> {
                     LikeSpeeds.Settled speed = speeds.get(node.node());
                     return new PlacementPlanner.Candidate(
                             node.node(),
-                            Math.max(0, memoryFor(model, node) - (paged ? cacheBytes(model, node) : 0)),
+                            memoryFor(model, node),
                             held(model, parts, node),
                             node.pinnedShard(),
                             speed == null
@@ -397,13 +409,6 @@ final class Placing {
                             speed == null ? PlacementPlanner.Doubt.NONE : speed.doubt());
                 })
                 .toList();
-    }
-
-    /** What a node's cache of experts takes at least. */
-    private static long cacheBytes(Model model, Result.Capabilities node) {
-        long limit = node.paging() == null ? 0 : node.paging().limitBytes();
-        return Math.clamp(
-                limit, ExpertSlots.leastBytes(model.experts()), model.experts().totalBytes());
     }
 
     /** What a node has beside what it has loaded of other models, whose coordinators placed it there. */

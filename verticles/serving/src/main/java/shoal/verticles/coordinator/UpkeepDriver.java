@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
@@ -21,6 +22,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
@@ -56,6 +58,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     private final Generations generations;
     private final Audits audits;
     private final Placing placing;
+    private final ExpertOrders expertOrders;
     private final WarmUp warmUp;
     private final Upkeep upkeep;
     private final MachineDriver<UpkeepInput, UpkeepEffect> driver;
@@ -86,6 +89,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                 new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()), generations::running);
         driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut);
         placing = new Placing(vertx, endpoint, commands, profile);
+        expertOrders = new ExpertOrders(commands, profile);
         finder = new ModelFinder(vertx, endpoint, bus, profile);
         watch = new Watch(vertx, endpoint, upkeep::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
@@ -226,6 +230,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     @Override
     public void joined(NodeId node) {
+        expertOrders.forget(node);
         Result.Capabilities known = members.get(node);
         if (known != null && !watch.isLost(node)) {
             feed(new UpkeepInput.Came(member(known)));
@@ -245,13 +250,14 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         Model known = model;
         return known == null
                 ? new Member(node.node(), 0, null, Set.of(), Set.of(), "")
-                : Placing.member(known, node, members.unfit(node));
+                : Placing.member(known, node, members.unfit(node), expertOrders.isHolder(known, node));
     }
 
     @Override
     public void lost(NodeId node, String why) {
         feed(new UpkeepInput.Went(node, why));
         members.gone(node);
+        expertOrders.forget(node);
         commands.lost(node);
     }
 
@@ -354,6 +360,8 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                         others.size() < all.size() && failure instanceof PlacementPlanner.NoPlacementException
                                 ? placing.plan(cut, all, wish.sequences(), wish.keep(), false)
                                 : Future.failedFuture(failure))
+                .compose(planned ->
+                        shareExperts(planned.computing(), planned.shares()).map(planned))
                 .map(planned -> {
                     List<NodeId> nodes = planned.computing();
                     LOG.info(
@@ -369,6 +377,12 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     private Future<UpkeepInput> improve(UpkeepEffect.Improve wish) {
         return placing.improve(known(), members.working(), wish.way(), wish.sequences())
+                .compose(found -> shareExperts(
+                                found.better() == null
+                                        ? wish.way().nodes()
+                                        : found.better().computing(),
+                                found.shares())
+                        .map(found))
                 .map(found -> {
                     Placing.Planned better = found.better();
                     return new UpkeepInput.Planned(
@@ -377,6 +391,15 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                             better == null ? List.of() : better.computing(),
                             found.searchNanos());
                 });
+    }
+
+    private Future<?> shareExperts(List<NodeId> computing, Map<NodeId, ExpertShare> shares) {
+        if (!known().isMixture()) {
+            return Future.succeededFuture();
+        }
+        return expertOrders
+                .tell(known(), members.working(), computing, shares)
+                .andThen(_ -> members.ids().forEach(this::described));
     }
 
     private void transfer(long ticket, Future<?> done) {

@@ -37,11 +37,12 @@ import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.NodeExperts;
-import shoal.verticles.experts.PagedStage;
 
 /** The stages that are open in this process, and the kernels they run on. Blocking; safe for several threads. */
 public final class StageHost implements AutoCloseable {
@@ -86,7 +87,7 @@ public final class StageHost implements AutoCloseable {
      *
      * @param kind of its weights
      * @param tokenBytes that a token passes
-     * @param paged null if its experts are mapped
+     * @param held null for a dense stage, and on a device
      */
     record Open(
             Local.LoadedShard shard,
@@ -94,7 +95,7 @@ public final class StageHost implements AutoCloseable {
             Stage stage,
             String kind,
             long tokenBytes,
-            @Nullable PagedStage paged) {
+            @Nullable HeldStage held) {
         /** Whether the other is another cut of the same layers, which is dropped once this one computes. */
         boolean replaces(Open other) {
             return other != this && overlaps(other.shard.piecesRoot(), other.stage.range());
@@ -108,11 +109,11 @@ public final class StageHost implements AutoCloseable {
 
         /** With the share of the node's limit for experts that it has now. */
         StageMemory memory() {
-            return stage.memory().less(paged == null ? 0 : paged.yieldedBytes());
+            return stage.memory().less(held == null ? 0 : held.yieldedBytes());
         }
 
         long takenBytes() {
-            return shard.memoryBytes() - (paged == null ? 0 : paged.yieldedBytes());
+            return shard.memoryBytes() - (held == null ? 0 : held.yieldedBytes());
         }
     }
 
@@ -150,42 +151,57 @@ public final class StageHost implements AutoCloseable {
         cacheType = CacheType.of(compute.cache());
         memoryBytes = compute.memoryBytes() == 0 ? machineMemoryBytes() : compute.memoryBytes();
         fillBytes = compute.memoryBytes() == 0 ? memoryBytes / 2 : memoryBytes;
-        experts = new NodeExperts(compute.expertBytes(), machineMemoryBytes());
-        if (compute.expertBytes() > 0 && !pagesExperts()) {
+        experts = new NodeExperts(
+                compute, new NodeExperts.Machine(kernels, order, machineMemoryBytes(), this::freeBytes));
+        if (asksForPaging(compute) && !experts.pages()) {
             kernels.close();
-            throw new ProfileException("compute.expertBytes (--expert-bytes) pages experts on the CPU, and "
+            throw new ProfileException("compute.expertBytes and compute.holdExperts page experts on the CPU, and "
                     + kernelsName + " is a device. Leave one of the two out.");
         }
     }
 
     private static @Nullable String provider(Profile.Compute compute) {
         String named = KernelSettings.providerFor(compute.kernels(), compute.device());
-        return named == null && compute.expertBytes() > 0 ? KernelSettings.CPU : named;
+        return asksForPaging(compute) && named == null ? KernelSettings.CPU : named;
     }
 
-    private boolean pagesExperts() {
-        return kernels.readsWeightsInPlace();
+    private static boolean asksForPaging(Profile.Compute compute) {
+        return compute.heldExperts() != null || compute.expertBytes() > 0;
+    }
+
+    /** The system and other programs keep a quarter of a machine that was not told how much to give. */
+    private long mostForExperts() {
+        return fillBytes == memoryBytes ? memoryBytes : memoryBytes / 4 * 3;
+    }
+
+    private long freeBytes() {
+        return mostForExperts() - open.stream().mapToLong(Open::takenBytes).sum();
+    }
+
+    public NodeExperts experts() {
+        return experts;
     }
 
     /** What a coordinator must know to place a mixture here; null if this node cannot page experts. */
     public Result.@Nullable Paging paging() {
-        return pagesExperts() ? new Result.Paging(experts.limitBytes()) : null;
+        return experts.paging();
     }
 
     /** The caches of the stages whose experts are paged. It does not block. */
     public List<ExpertCache> expertCaches() {
         return usable().stream()
-                .map(Open::paged)
+                .map(Open::held)
                 .filter(Objects::nonNull)
-                .map(PagedStage::cache)
+                .map(HeldStage::cache)
+                .filter(Objects::nonNull)
                 .toList();
     }
 
     /** Null if the stage's experts are not paged. It does not block. */
     public @Nullable ExpertCache expertCache(Stage stage) {
         for (Open known : usable()) {
-            if (known.stage() == stage && known.paged() != null) {
-                return known.paged().cache();
+            if (known.stage() == stage && known.held() != null) {
+                return known.held().cache();
             }
         }
         return null;
@@ -294,16 +310,17 @@ public final class StageHost implements AutoCloseable {
         }
         ModelFile file = openFile(wish);
         long needed = 0;
-        PagedStage paged = null;
+        HeldStage held = null;
         try {
             ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
             Reserved reserved = reserve(file, wish, mixture);
             needed = reserved.bytes();
-            paged = reserved.expertBytes() == 0 ? null : experts.open(wish, file, reserved.expertBytes());
+            held = experts.open(wish, file, reserved.limits());
+            ExpertCache cache = held == null ? null : held.cache();
             file.willSettle(
                     wish.file(),
                     LayerWeights.passed(file.header(), wish.layers()).stream()
-                            .filter(tensor -> reserved.expertBytes() == 0 || !mixture.holds(tensor))
+                            .filter(tensor -> cache == null || !mixture.holds(tensor))
                             .toList());
             Local.Coming coming = wish.coming();
             ComingTensors tensors = coming == null
@@ -311,22 +328,22 @@ public final class StageHost implements AutoCloseable {
                     : new ComingTensors(file, wish.layers(), coming, early != null && kernels.readsWeightsInPlace());
             TensorSource source = tensors == null ? file : tensors;
             Stage stage = Architectures.open(
-                    paged == null ? source : new PagedModel(source, paged.cache()),
+                    cache == null ? source : new PagedModel(source, cache),
                     wish.layers(),
                     new StageSettings(kernels, maxContext, cacheType));
             stage.passedOver().forEach(note -> LOG.info("{}", note));
             if (tensors != null && early != null && !tensors.isWhole()) {
-                return arrive(opened(wish, file, stage, needed, paged), tensors, early);
+                return arrive(opened(wish, file, stage, needed, held), tensors, early);
             }
             if (!stage.placement().isEmpty()) {
                 LOG.info("layers {}, counted from 0: {}", wish.layers(), stage.placement());
             }
-            return addNow(opened(wish, file, stage, needed, paged));
+            return addNow(opened(wish, file, stage, needed, held));
         } catch (UncheckedIOException notComing) {
-            close(paged, file);
+            close(held, file);
             throw notComing.getCause();
         } catch (IOException | RuntimeException failure) {
-            close(paged, file);
+            close(held, file);
             throw failure;
         } finally {
             release(needed);
@@ -345,7 +362,7 @@ public final class StageHost implements AutoCloseable {
             Local.LoadedShard known = add(coming);
             if (known != coming.shard()) {
                 dismiss(coming, early, "somebody else has opened them");
-                close(coming.paged(), coming.file());
+                close(coming.held(), coming.file());
             }
             return known;
         } catch (RuntimeException failure) {
@@ -369,13 +386,16 @@ public final class StageHost implements AutoCloseable {
     }
 
     private void close(Open known) {
+        if (known.held() != null) {
+            known.held().retire();
+        }
         known.stage().close();
-        close(known.paged(), known.file());
+        close(known.held(), known.file());
     }
 
-    private void close(@Nullable PagedStage paged, ModelFile file) {
-        if (paged != null) {
-            experts.close(paged);
+    private void close(@Nullable HeldStage held, ModelFile file) {
+        if (held != null) {
+            experts.close(held);
         }
         file.close();
     }
@@ -412,8 +432,8 @@ public final class StageHost implements AutoCloseable {
         return null;
     }
 
-    /** @param expertBytes how many of the bytes are for paged experts; 0 if they are mapped */
-    private record Reserved(long bytes, long expertBytes) {}
+    /** @param limits null if its experts are mapped */
+    private record Reserved(long bytes, NodeExperts.@Nullable Limits limits) {}
 
     /** Keeps what the layers need for them while they are opened. */
     private synchronized Reserved reserve(ModelFile file, Local.OpenStage wish, ExpertRegistry mixture) {
@@ -427,13 +447,14 @@ public final class StageHost implements AutoCloseable {
                         .filter(stage -> !stage.overlaps(wish.piecesRoot(), layers))
                         .mapToLong(Open::takenBytes)
                         .sum();
+        taken += experts.bytesBeside(
+                open.stream().map(Open::held).filter(Objects::nonNull).toList(), wish.piecesRoot());
         long trunk = needed - mixture.totalBytes();
-        // The system and other programs keep a quarter of a machine that was not told how much to give.
-        long fill = (fillBytes == memoryBytes ? memoryBytes : memoryBytes / 4 * 3) - taken - trunk;
-        long expertBytes = pagesExperts() ? experts.limitFor(wish, mixture, memoryBytes - taken - trunk, fill) : 0;
-        if (expertBytes > 0) {
-            needed = trunk + expertBytes;
-            taken -= experts.yieldedBytes(wish, expertBytes);
+        NodeExperts.Limits limits =
+                experts.limitsFor(wish, mixture, memoryBytes - taken - trunk, mostForExperts() - taken - trunk);
+        if (limits != null) {
+            needed = trunk + limits.shareBytes();
+            taken -= experts.yieldedBytes(wish, limits);
         }
         if (needed > memoryBytes - taken) {
             throw new IllegalStateException(String.format(
@@ -447,7 +468,7 @@ public final class StageHost implements AutoCloseable {
                     memoryBytes));
         }
         reservedBytes += needed;
-        return new Reserved(needed, expertBytes);
+        return new Reserved(needed, limits);
     }
 
     private synchronized void release(long bytes) {
@@ -466,11 +487,14 @@ public final class StageHost implements AutoCloseable {
             }
         }
         open = with(open, whole);
+        if (whole.held() != null) {
+            whole.held().computeWith(whole.stage());
+        }
         forget(whole);
         return whole.shard();
     }
 
-    private Open opened(Local.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable PagedStage paged) {
+    private Open opened(Local.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable HeldStage held) {
         return new Open(
                 new Local.LoadedShard(
                         wish.shardId(),
@@ -484,7 +508,7 @@ public final class StageHost implements AutoCloseable {
                 stage,
                 LayerWeights.kind(file.header()),
                 LayerWeights.tokenBytes(file.header(), wish.layers()),
-                paged);
+                held);
     }
 
     boolean hasStages() {
@@ -618,11 +642,7 @@ public final class StageHost implements AutoCloseable {
     /** Where a layer range's file header says it begins and ends. */
     public static LayerRange layersOf(Path shard) throws IOException {
         try (ModelFile file = ModelFile.open(shard)) {
-            var header = file.header();
-            int last = Architectures.config(header).layers() - 1;
-            return new LayerRange(
-                    header.intValue(shoal.codec.gguf.ShardKeys.LAYERS_FIRST, 0),
-                    header.intValue(shoal.codec.gguf.ShardKeys.LAYERS_LAST, last));
+            return TensorPlaces.layersIn(file.header());
         }
     }
 

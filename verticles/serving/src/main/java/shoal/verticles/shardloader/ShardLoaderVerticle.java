@@ -14,6 +14,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +44,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
+import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.GgufListing;
@@ -62,6 +64,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
+    private final @Nullable NodeExperts experts;
     private final List<Endpoint> bootstrap;
     private final Map<Command.LoadShard, Future<Result.ShardReady>> loading = new HashMap<>();
     /** Shards that are being fetched. */
@@ -72,7 +75,14 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** Layers of a file. */
     private record Loaded(Hash256 piecesRoot, LayerRange layers) {}
 
+    /** One that fetches all experts before a stage is ready. */
     public ShardLoaderVerticle(Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
+        this(endpoint, bus, profile, store, null);
+    }
+
+    public ShardLoaderVerticle(
+            Peers endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts experts) {
+        this.experts = experts;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -210,9 +220,26 @@ public final class ShardLoaderVerticle extends VerticleBase {
         });
     }
 
-    /** The file is fetched and its layers are opened meanwhile; what can't be opened fails at once. */
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
         List<Endpoint> strangers = openLink(command.link());
+        Function<Local.Part, Local.FetchFile> wish =
+                part -> new Local.FetchFile(hash, name, List.of(), part, command.size(), null, strangers);
+        if (experts == null) {
+            return fetchLayers(command, hash, name, strangers);
+        }
+        return new TrunkFirst(vertx, bus, store, experts)
+                .part(wish.apply(new Local.Part.Header()), command.layers())
+                .compose(trunk -> trunk == null
+                        ? fetchLayers(command, hash, name, strangers)
+                        : bus.ask(Addresses.FETCH, wish.apply(trunk))
+                                .compose(fetched -> vertx.executeBlocking(
+                                        () -> store.find(fetched.piecesRoot()).orElseThrow(), false))
+                                .compose(file -> open(command, file)));
+    }
+
+    /** The file is fetched and its layers are opened meanwhile; what can't be opened fails at once. */
+    private Future<Result.ShardReady> fetchLayers(
+            Command.LoadShard command, Hash256 hash, String name, List<Endpoint> strangers) {
         Context context = vertx.getOrCreateContext();
         var shard =
                 new ComingShard(command, hash, name, () -> context.runOnContext(_ -> tellUsable(command.shardId())));

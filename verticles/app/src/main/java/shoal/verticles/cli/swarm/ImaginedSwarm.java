@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.model.ModelFile;
@@ -18,11 +19,16 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertShare;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
@@ -56,6 +62,7 @@ final class ImaginedSwarm {
     private final Map<NodeId, Long> memory = new HashMap<>();
     private final Map<NodeId, Double> bytesPerSecond = new HashMap<>();
     private final Map<Set<NodeId>, Long> ways = new HashMap<>();
+    private final Map<NodeId, Result.Paging> paging = new HashMap<>();
     private long usualWay;
 
     private ImaginedSwarm() {}
@@ -91,13 +98,22 @@ final class ImaginedSwarm {
                     "nodes has " + json.path("nodes").size() + " elements, allowed 1.." + MAX_NODES);
         }
         for (JsonNode node : json.path("nodes")) {
-            JsonText.requireKnownKeys(node, "a node", "name", "memory", "gigabytes_per_second");
+            JsonText.requireKnownKeys(
+                    node, "a node", "name", "memory", "gigabytes_per_second", "expert_bytes", "hold_experts");
             String name = node.path("name").asString("");
             if (name.isBlank() || names.containsKey(id(name))) {
                 throw new MalformedException("a node's name is '" + name + "'; it must be a text of its own");
             }
             names.put(id(name), name);
-            memory.put(id(name), bytes(name, node.path("memory")));
+            memory.put(id(name), bytes("memory of " + name, node.path("memory")));
+            paging.put(
+                    id(name),
+                    new Result.Paging(
+                            node.has("expert_bytes") ? bytes("expert_bytes of " + name, node.path("expert_bytes")) : 0,
+                            node.has("hold_experts")
+                                    ? ExpertShare.parse(
+                                            node.path("hold_experts").asString(""))
+                                    : null));
             if (node.has("gigabytes_per_second")) {
                 double speed = node.path("gigabytes_per_second").asDouble(0);
                 if (!(speed > 0 && speed < 1e6)) {
@@ -127,14 +143,14 @@ final class ImaginedSwarm {
         return id;
     }
 
-    private static long bytes(String name, JsonNode value) {
+    private static long bytes(String what, JsonNode value) {
         if (value.isIntegralNumber() && value.canConvertToLong() && value.asLong() > 0) {
             return value.asLong();
         }
         if (value.isString()) {
-            return MemoryOptions.bytes("memory of " + name, value.asString());
+            return MemoryOptions.bytes(what, value.asString());
         }
-        throw new MalformedException("memory of " + name + " is " + (value.isMissingNode() ? "missing" : value)
+        throw new MalformedException(what + " is " + (value.isMissingNode() ? "missing" : value)
                 + ", it must be a number of bytes, or a text such as \"16G\"");
     }
 
@@ -161,9 +177,11 @@ final class ImaginedSwarm {
     Map<String, Object> plan(Path model, int sequences, ContextOptions context) throws IOException {
         ContextMemory needs;
         List<LayerWeights.Part> parts;
+        ExpertRegistry experts;
         String name = String.valueOf(model.getFileName());
         try (ModelFile file = ModelFile.open(model)) {
             Gguf header = file.header();
+            experts = ExpertRegistry.of(header);
             // The weights of a family that does not run here can still be placed.
             needs = context.areGiven() || Architectures.names().contains(header.architecture())
                     ? context.memory(header)
@@ -191,9 +209,21 @@ final class ImaginedSwarm {
                 sequences,
                 false,
                 needs == null ? CutCosts.NONE : needs.cuts(ranges, length));
+        paging.values().stream()
+                .filter(node -> node.limitBytes() > 0)
+                .forEach(node -> ExpertSlots.requireRoom(experts, node.limitBytes()));
+        MixturePlanner.Choice mixture = experts.isEmpty()
+                ? null
+                : new MixturePlanner(question, new MixturePlanner.Mixture(experts, parts), paging).choose("auto", null);
+        if (mixture != null) {
+            question = mixture.chosen().question();
+        }
         PlacementPlan plan = PlacementPlanner.explain(question);
-        Map<String, Object> report =
-                PlanReport.of(name, ranges, question, plan, node -> names.getOrDefault(node, node.toHex()));
+        Function<NodeId, String> called = node -> names.getOrDefault(node, node.toHex());
+        Map<String, Object> report = PlanReport.of(name, ranges, question, plan, called);
+        if (mixture != null) {
+            report.put("mixture", PlanReport.of(mixture, called));
+        }
         if (needs != null) {
             report.put("memory", needs.report(ranges, question.partBytes(), plan, length));
         }

@@ -31,6 +31,9 @@ final class MachineOptions {
     static final String EXPERT_BYTES_HELP =
             "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
 
+    static final String HOLD_EXPERTS_HELP =
+            "compute.holdExperts: which experts of each layer this machine keeps for others, such as 0-3, even or all.";
+
     private static final int API_PORTS_TRIED = 20;
 
     @Option(
@@ -66,6 +69,9 @@ final class MachineOptions {
                     "quic.advertise: a further address to tell others, such as that of a router that forwards the UDP port.")
     private @Nullable String advertisedAddress;
 
+    @Option(names = "--hold-experts", paramLabel = "LIST", description = HOLD_EXPERTS_HELP)
+    private @Nullable String holdExperts;
+
     @Option(names = "--expert-bytes", paramLabel = "BYTES", description = EXPERT_BYTES_HELP)
     private @Nullable String expertBytes;
 
@@ -92,6 +98,7 @@ final class MachineOptions {
             throw new ProfileException("up and join need api.enabled. Leave that key out.");
         }
         api.allowedOrigins();
+        checked.profile().compute().heldExperts();
         checked.check();
         int free = freeApiPort(api);
         return new MachineSettings(checked.store(), checked.software(), checked.machineName(), reader -> {
@@ -125,6 +132,7 @@ final class MachineOptions {
                 advertisedAddress == null ? null : List.of(advertisedAddress));
         RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
         expertBytes(reader, expertBytes);
+        RoleCommand.option(reader, "--hold-experts", "compute.holdExperts", holdExperts);
         assignments.forEach(reader::set);
     }
 

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -164,6 +165,9 @@ public final class PlanCommand implements Callable<Integer> {
             out.println("some nodes have not been measured yet; they are taken for as fast as the one in the middle");
         }
         out.println();
+        if (plan.has("mixture")) {
+            printMixture(plan.path("mixture"), out);
+        }
         if (plan.has("memory")) { // An older coordinator does not tell it.
             out.println(ContextOptions.table(plan.path("memory")));
         }
@@ -179,6 +183,45 @@ public final class PlanCommand implements Callable<Integer> {
                     node.path("why").asString(),
                     copies.isEmpty() ? "" : "; holds copies of layers " + copies);
         }
+    }
+
+    private static void printMixture(JsonNode mixture, PrintStream out) {
+        out.println("a mixture of experts, with the waits for holders and disks:");
+        for (String kind : List.of("layers", "experts", "paged")) {
+            JsonNode option = mixture.path(kind);
+            String label = kind.equals("paged") ? "paged from disk" : "by " + kind;
+            if (option.isMissingNode()) {
+                out.printf(
+                        Locale.ROOT,
+                        "  %-16s %s%n",
+                        label,
+                        switch (kind) {
+                            case "layers" -> "the experts do not fit the memory";
+                            case "experts" -> "no other node is needed, or none has room";
+                            default -> "not needed";
+                        });
+                continue;
+            }
+            out.printf(
+                    Locale.ROOT,
+                    "  %-16s %9.2f ms a token, %3.0f %% of the experts in memory, %s on %s%s%n",
+                    label,
+                    option.path("ms_per_token").asDouble(),
+                    100 * option.path("experts_in_memory").asDouble(),
+                    kind.equals("experts") ? "trunk" : "layers",
+                    option.path("nodes")
+                            .valueStream()
+                            .map(node -> name(node.asString()))
+                            .collect(Collectors.joining(", ")),
+                    kind.equals(mixture.path("chosen").asString()) ? "  <- chosen" : "");
+            option.path("shares")
+                    .forEachEntry((node, share) ->
+                            out.printf(Locale.ROOT, "    %-18s holds experts %s%n", name(node), share.asString()));
+        }
+        out.printf(
+                Locale.ROOT,
+                "  a disk is taken to give %.1f GB/s, and all experts to be used alike%n%n",
+                mixture.path("disk_bytes_per_second").asDouble() / 1e9);
     }
 
     private static String range(JsonNode layers) {

@@ -205,6 +205,9 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "compute.memoryBytes: most that layers and KV cache may take, such as 6G.")
         private @Nullable String maxMemory;
 
+        @Option(names = "--hold-experts", paramLabel = "LIST", description = MachineOptions.HOLD_EXPERTS_HELP)
+        private @Nullable String holdExperts;
+
         @Option(names = "--expert-bytes", paramLabel = "BYTES", description = MachineOptions.EXPERT_BYTES_HELP)
         private @Nullable String expertBytes;
 
@@ -247,6 +250,7 @@ public abstract class RoleCommand implements Callable<Integer> {
                 reader.option("--max-memory", "compute.memoryBytes", MemoryOptions.bytes("--max-memory", maxMemory));
             }
             MachineOptions.expertBytes(reader, expertBytes);
+            option(reader, "--hold-experts", "compute.holdExperts", holdExperts);
             if (enableTorrent) {
                 reader.option("--enable-torrent", "torrent.enabled", true);
             }

@@ -1,0 +1,23 @@
+package shoal.codec.holders;
+
+/** A running mean of a cost. When it is old, the first guess counts again if that is lower, so that a slow moment is not held against a source forever. */
+final class Measured {
+    /** A slow source is tried again after this many times its cost, so trying takes at most that share of the time. */
+    private static final int STALE_AFTER_COSTS = 200;
+
+    private static final long LEAST_FRESH_NANOS = 5_000_000_000L;
+    private static final double WEIGHT = 0.2;
+
+    private double mean = Double.NaN;
+    private long freshUntilNanos;
+
+    double or(double guess, long nowNanos) {
+        return Double.isNaN(mean) ? guess : nowNanos - freshUntilNanos > 0 ? Math.min(mean, guess) : mean;
+    }
+
+    /** @param tookNanos how long the measurement took */
+    void add(double value, long tookNanos, long nowNanos) {
+        mean = Double.isNaN(mean) || nowNanos - freshUntilNanos > 0 ? value : mean + WEIGHT * (value - mean);
+        freshUntilNanos = nowNanos + Math.max(LEAST_FRESH_NANOS, STALE_AFTER_COSTS * tookNanos);
+    }
+}

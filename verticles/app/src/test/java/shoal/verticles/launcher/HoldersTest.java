@@ -1,0 +1,258 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.model.ModelFile;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertShare;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.store.StoredFile;
+
+/** Experts between the nodes of a real swarm. Every answer is compared with that of one process that has all experts. */
+class HoldersTest {
+    private static final Path MIXTURE = SmallSwarm.MODEL.resolveSibling("stories-moe-q4_0.gguf");
+    private static final String SMALL_CACHE = "compute.expertBytes=1000000";
+    private static final String MOVES = "compute.remoteExperts=never";
+
+    @TempDir
+    Path directory;
+
+    private SmallSwarm swarm;
+    private final Map<String, Queue<Local.ExpertsPaged>> news = new ConcurrentHashMap<>();
+
+    @BeforeEach
+    void open() throws Exception {
+        swarm = new SmallSwarm(directory, MIXTURE);
+    }
+
+    @AfterEach
+    void close() {
+        swarm.close();
+    }
+
+    private void node(String name, String... keys) throws Exception {
+        swarm.start(Role.NODE, name, keys);
+        news.put(name, new ConcurrentLinkedQueue<>());
+        swarm.running(name).bus().listen(Addresses.EXPERTS_PAGED, news.get(name)::add);
+    }
+
+    private void coordinate(int nodes, String... keys) throws Exception {
+        swarm.start(
+                Role.COORDINATOR,
+                "coordinator",
+                Stream.concat(Stream.of("coordinator.nodes=" + nodes, "coordinator.warmUpSeconds=0"), Stream.of(keys))
+                        .toArray(String[]::new));
+    }
+
+    /** Waits until a node tells something of its experts that passes the test. */
+    private Local.ExpertsPaged await(String node, Predicate<Local.ExpertsPaged> test) throws InterruptedException {
+        var found = new LinkedBlockingQueue<Local.ExpertsPaged>();
+        var listener = swarm.running(node)
+                .bus()
+                .listen(
+                        Addresses.EXPERTS_PAGED,
+                        told -> Optional.of(told).filter(test).ifPresent(found::add));
+        news.get(node).stream().filter(test).forEach(found::add);
+        Local.ExpertsPaged told = found.poll(60, TimeUnit.SECONDS);
+        listener.unregister();
+        assertNotNull(
+                told,
+                () -> node + " told " + news.get(node).stream().reduce((_, last) -> last) + ", and the log has "
+                        + swarm.log.rest());
+        return told;
+    }
+
+    private void awaitHolding(String node, String row) throws InterruptedException {
+        await(
+                node,
+                told -> told.map().stream()
+                        .allMatch(each -> each.replaceAll("[^.]", "x").matches(row)));
+    }
+
+    private void assertAnswers() throws Exception {
+        swarm.assertAnswers(24, Sampling.GREEDY, () -> {});
+    }
+
+    private StoredFile fileOf(String node) {
+        return swarm.running(node).store().list().getFirst();
+    }
+
+    /** Damages every expert in a node's file behind its back. */
+    private void damage(String node) throws IOException {
+        try (ModelFile model = ModelFile.open(MIXTURE);
+                FileChannel file = FileChannel.open(fileOf(node).path(), StandardOpenOption.WRITE)) {
+            ExpertRegistry experts = ExpertRegistry.of(model.header());
+            for (ExpertId id : experts.all()) {
+                file.write(
+                        ByteBuffer.allocate(1000), experts.ranges(id).getFirst().offset() + 5000);
+            }
+        }
+    }
+
+    @Test
+    void answersGoOnWhileHoldersGoAndFailOnlyWhileNobodyHasAnExpert() throws Exception {
+        node("runner", SMALL_CACHE, MOVES, "compute.holdExperts=none");
+        node("a", "compute.holdExperts=0-3");
+        node("b", "compute.holdExperts=4-7");
+        node("c", "compute.holdExperts=even");
+        coordinate(4);
+        swarm.awaitReady("runner");
+        awaitHolding("a", "xxxx\\.{4}");
+        awaitHolding("b", "\\.{4}xxxx");
+        awaitHolding("c", "(x\\.){4}");
+        swarm.end("rendezvous");
+        assertTrue(fileOf("runner").heldBytes() < Files.size(MIXTURE) / 2);
+        assertFalse(fileOf("a").isWhole());
+
+        swarm.assertAnswers(48, Sampling.GREEDY, () -> swarm.end("c"));
+        NodeId b = swarm.id("b");
+        await("runner", told -> told.byHolder().containsKey(b) && told.counts().containsKey("peer_memory"));
+
+        swarm.end("b");
+        String why =
+                assertThrows(PeerRefusedException.class, this::assertAnswers).getMessage();
+        assertTrue(
+                why.matches(".*nobody has expert [4-7] of layer \\d: node " + b.toShortHex()
+                        + " had it last, and has been gone.*"),
+                why);
+
+        node("b", "compute.holdExperts=4-7", "bootstrap=" + swarm.address("a"));
+        awaitHolding("b", "\\.{4}xxxx");
+        assertAnswers();
+    }
+
+    @Test
+    @Tag("slow")
+    void wrongBytesAreRefusedAndAFullDiskStopsNothing() throws Exception {
+        node("runner", SMALL_CACHE, MOVES, "store.quotaBytes=4500000");
+        node("liar", "compute.holdExperts=0-6", "compute.expertBytes=300000");
+        coordinate(2);
+        swarm.log.awaitLine(".*not all of this node's experts are here.*quota.*");
+        assertFalse(fileOf("runner").isWhole());
+        await("liar", _ -> fileOf("liar").heldBytes() > 0);
+        swarm.running("liar")
+                .bus()
+                .ask(
+                        Addresses.FETCH,
+                        new Local.FetchFile(
+                                fileOf("liar").piecesRoot(),
+                                "stories.gguf",
+                                List.of(),
+                                new Local.Part.Experts(new LayerRange(0, 7), ExpertShare.parse("0-6"))))
+                .await();
+        damage("liar");
+
+        // The liar is tried as soon as it is the cheapest, or has not been measured for a while.
+        String caught = "node " + swarm.id("liar").toShortHex() + " sent wrong bytes for expert";
+        long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        do {
+            assertTrue(System.nanoTime() < until);
+            assertAnswers();
+        } while (swarm.log.rest().stream().noneMatch(line -> line.startsWith(caught)));
+        assertAnswers();
+
+        swarm.running("runner").store().limit(0);
+        var whole = new CompletableFuture<Local.FileStored>();
+        swarm.running("runner").bus().listen(Addresses.FILE_STORED, whole::complete);
+        whole.get(60, TimeUnit.SECONDS);
+        assertAnswers();
+        await("runner", told -> told.counts().containsKey("own_disk"));
+    }
+
+    @Test
+    void placedByExpertsHoldersComputeAllButThePrivateLayers() throws Exception {
+        node("runner", "compute.remoteExperts=always");
+        node("holder");
+        coordinate(
+                2,
+                "coordinator.placeBy=experts",
+                "coordinator.privateNodes=" + swarm.id("runner").toHex());
+        swarm.awaitReady("runner");
+        awaitHolding("holder", "\\.{4}xxxx");
+        long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        do {
+            assertTrue(System.nanoTime() < until);
+            assertAnswers();
+        } while (news.get("runner").stream().noneMatch(told -> told.counts().getOrDefault("computed", 0L) > 100));
+        for (Local.ExpertsPaged told : news.get("runner")) {
+            assertTrue((told.map().getFirst() + told.map().getLast()).matches("[.oHDd]+"), told::toString);
+        }
+        swarm.assertAnswers(48, Sampling.GREEDY, () -> swarm.end("holder"));
+    }
+
+    @Test
+    @Tag("slow")
+    void aHolderThatComputesWronglyIsFoundByItsFirstResult() throws Exception {
+        Path shards = Files.createDirectories(directory.resolve("liar/shards"));
+        Path copy = Files.copy(MIXTURE, shards.resolve("stories.gguf"));
+        node("liar", "compute.holdExperts=all");
+        swarm.running("liar").store().adopt(copy);
+        FileTime before = Files.getLastModifiedTime(copy);
+        damage("liar");
+        Files.setLastModifiedTime(copy, before);
+        node("runner", SMALL_CACHE, "compute.remoteExperts=always");
+        coordinate(2);
+        swarm.awaitReady("runner");
+        awaitHolding("liar", "x{8}");
+        String caught =
+                "node " + swarm.id("liar").toShortHex() + " (computed a wrong result|sent wrong bytes) for expert.*";
+        long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        do {
+            assertTrue(System.nanoTime() < until);
+            assertAnswers();
+        } while (swarm.log.rest().stream().noneMatch(line -> line.matches(caught)));
+    }
+
+    @Test
+    @Tag("slow")
+    void aLimitBelowWhatATokenNeedsIsSaidBeforeAnythingIsFetched() throws Exception {
+        node("runner", "compute.expertBytes=1000");
+        coordinate(1);
+        swarm.log.awaitLine("waiting for .*the limit for experts is 1,000 bytes, but every token needs 2 experts.*");
+        assertEquals(List.of(), swarm.running("runner").store().list());
+    }
+
+    @Test
+    @Tag("slow")
+    void aMixtureThatFitsNowhereIsPaged() throws Exception {
+        node("runner", "compute.memoryBytes=7000000");
+        coordinate(1);
+        swarm.awaitReady("runner");
+        assertAnswers();
+        await("runner", told -> told.counts().containsKey("evicted"));
+    }
+}

@@ -1,0 +1,182 @@
+package shoal.verticles.holders;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Hash256;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.experts.HeldStage;
+import shoal.verticles.experts.HolderNetwork;
+import shoal.verticles.experts.HolderSource;
+import shoal.verticles.experts.NodeExperts;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
+
+/** Serves this process's experts. On a node it also keeps the node's share, and finds the holders that its paged stages can use. */
+public final class HoldersVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(HoldersVerticle.class);
+    private static final long TICK_MILLIS = 100;
+    private static final int TICKS_TO_TEND = 3;
+    private static final int TICKS_TO_SEARCH = 50;
+
+    private final Peers endpoint;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ShardStore store;
+    private final @Nullable NodeExperts node;
+
+    /** Guarded by itself; used on workers. */
+    private final Map<Hash256, ShareKeeper> keepers = new HashMap<>();
+
+    private Set<HeldStage> searched = Set.of();
+    private HolderNetwork network;
+    private ExpertServer server;
+    private boolean tending;
+    private volatile boolean stopped;
+    private long timer;
+    private long ticks;
+
+    /** @param node null in a process that computes nothing, which serves from its disk alone */
+    @SuppressWarnings("NullAway.Init") // The network and the server need the context.
+    public HoldersVerticle(
+            Peers endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts node) {
+        this.endpoint = endpoint;
+        this.bus = bus;
+        this.profile = profile;
+        this.store = store;
+        this.node = node != null && node.pages() ? node : null;
+    }
+
+    @Override
+    public Future<?> start() {
+        network = new HolderNetwork(context, store, bus, profile.cluster().name());
+        server = new ExpertServer(vertx, network, profile, node);
+        endpoint.onStream(StreamKind.EXPERTS, server::accept);
+        timer = vertx.setPeriodic(TICK_MILLIS, _ -> tick());
+        NodeExperts experts = node;
+        if (experts != null) {
+            experts.connect(network);
+            endpoint.onPeer(this::follow);
+            bus.listen(
+                    Addresses.MEMBER_LOST,
+                    gone -> sources().forEach(source -> source.client().lose(gone.node())));
+            bus.answerLocally(Addresses.SHARE_EXPERTS, order -> {
+                experts.obey(order);
+                return Future.succeededFuture(new Result.ExpertsShared());
+            });
+        }
+        return Future.succeededFuture();
+    }
+
+    private List<HeldStage> paged() {
+        return node == null
+                ? List.of()
+                : node.stages().stream().filter(stage -> stage.source() != null).toList();
+    }
+
+    private List<HolderSource> sources() {
+        return paged().stream().map(HeldStage::source).filter(Objects::nonNull).toList();
+    }
+
+    private void tick() {
+        ticks++;
+        List<HeldStage> paged = paged();
+        sources().stream()
+                .map(HolderSource::news)
+                .filter(Objects::nonNull)
+                .forEach(news -> bus.tell(Addresses.EXPERTS_PAGED, news));
+        if (ticks % TICKS_TO_SEARCH == 0 || !searched.containsAll(paged)) {
+            searched = Set.copyOf(paged);
+            paged.stream().map(HeldStage::piecesRoot).distinct().forEach(this::search);
+        }
+        if (ticks % TICKS_TO_TEND == 0) {
+            server.refresh();
+            tend();
+            if (!paged.isEmpty()) {
+                endpoint.connected().onSuccess(peers -> peers.forEach(this::follow));
+            }
+        }
+    }
+
+    /** Connects to those who have pieces of the file; each new connection is followed. */
+    private void search(Hash256 root) {
+        endpoint.connected().onSuccess(peers -> peers.forEach(this::follow));
+        bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(root))
+                .onFailure(failure -> LOG.debug("no holders were looked for: {}", failure.getMessage()))
+                .onSuccess(found -> found.records().stream()
+                        .map(each -> each.record().provider())
+                        .filter(provider -> !provider.id().equals(endpoint.nodeId()))
+                        .forEach(endpoint::connect));
+    }
+
+    private void follow(PeerConnection peer) {
+        if (peer.has(Feature.EXPERTS)
+                && (peer.role() == Role.NODE || peer.role() == Role.RENDEZVOUS)
+                && network.isColleague(peer)) {
+            sources().forEach(source -> source.client().follow(peer));
+        }
+    }
+
+    private void tend() {
+        NodeExperts experts = node;
+        if (experts == null || tending || experts.orders().isEmpty() && paged().isEmpty()) {
+            return;
+        }
+        tending = true;
+        vertx.executeBlocking(() -> tend(experts), false).onComplete(_ -> tending = false);
+    }
+
+    private boolean tend(NodeExperts experts) {
+        synchronized (keepers) {
+            if (!stopped) {
+                Stream.concat(
+                                experts.orders().stream().map(Command.ShareExperts::piecesRoot),
+                                paged().stream().map(HeldStage::piecesRoot))
+                        .forEach(root -> keepers.computeIfAbsent(
+                                root,
+                                _ -> new ShareKeeper(
+                                        root,
+                                        network,
+                                        experts,
+                                        profile.torrent().enabled())));
+                experts.shareLimit();
+                keepers.values().forEach(ShareKeeper::tend);
+            }
+            return true;
+        }
+    }
+
+    @Override
+    public Future<?> stop() {
+        stopped = true;
+        vertx.cancelTimer(timer);
+        server.close();
+        return vertx.executeBlocking(
+                () -> {
+                    synchronized (keepers) {
+                        for (ShareKeeper keeper : keepers.values()) {
+                            keeper.close();
+                        }
+                    }
+                    return null;
+                },
+                false);
+    }
+}
