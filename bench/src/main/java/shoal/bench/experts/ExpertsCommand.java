@@ -27,7 +27,8 @@ public final class ExpertsCommand extends BenchCommand {
         PARTS.put("paging", new PagingPart());
         PARTS.put("hits", new HitsPart());
 
-        // peer and distance
+        PARTS.put("peer", new PeerPart());
+        PARTS.put("distance", new DistancePart());
 
         PARTS.put("prefill", new PrefillPart());
         PARTS.put("prefix", new PrefixPart());
