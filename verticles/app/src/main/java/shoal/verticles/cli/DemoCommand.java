@@ -28,6 +28,7 @@ import shoal.verticles.cli.model.LocalModel;
 import shoal.verticles.cli.model.SamplingOptions;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.demo.Demo;
+import shoal.verticles.demo.ExpertsDemo;
 import shoal.verticles.store.ModelSplitter;
 
 /** The whole path on one machine. */
@@ -88,6 +89,11 @@ final class DemoCommand implements Callable<Integer> {
                     "Start from a magnet link: one slow seeder has the model, and each node fetches its own layers.")
     private boolean magnet;
 
+    @Option(
+            names = "--experts",
+            description = "Run a mixture whose experts other nodes hold, and see them come and go.")
+    private boolean experts;
+
     @Option(names = "--keep", description = "Leave the swarm running.")
     private boolean keep;
 
@@ -103,6 +109,9 @@ final class DemoCommand implements Callable<Integer> {
             int stopped = Demo.stop();
             System.out.println(stopped == 0 ? "No swarm is running." : "Ended " + stopped + " swarm(s).");
             return CommandLine.ExitCode.OK;
+        }
+        if (experts) {
+            return pageExperts();
         }
         int nodes = chosenNodes != null ? chosenNodes : kill ? shards + 1 : DEFAULT_NODES;
         if (magnet && spec.commandLine().getParseResult().hasMatchedOption("--shards")) {
@@ -120,6 +129,20 @@ final class DemoCommand implements Callable<Integer> {
         Path model = modelName == null ? null : Models.resolve(modelName);
         return Demo.run(
                 new Demo.Options(nodes, shards, model, prompt(model), tokens, sampling, kill, keep, json, magnet),
+                new Program());
+    }
+
+    private int pageExperts() throws IOException, InterruptedException {
+        for (String option : List.of("--nodes", "--shards", "--magnet", "--keep")) {
+            if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                throw new ProfileException(
+                        "--experts starts a swarm of its own shape, and ends it. Leave " + option + " out.");
+            }
+        }
+        requireRange("--tokens", tokens, 1 << 20);
+        Path model = modelName == null ? null : Models.resolve(modelName);
+        return ExpertsDemo.run(
+                new ExpertsDemo.Options(model, prompt(model), tokens, samplingOptions.sampling(false), json),
                 new Program());
     }
 

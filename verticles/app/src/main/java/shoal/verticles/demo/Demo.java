@@ -1,12 +1,8 @@
 package shoal.verticles.demo;
 
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -17,17 +13,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
-import shoal.verticles.config.ShippedProfile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -37,19 +27,13 @@ import tools.jackson.databind.json.JsonMapper;
  */
 public final class Demo {
     private static final JsonMapper JSON = JsonMapper.builder().build();
-    private static final long START_SECONDS = 180;
     private static final long READY_SECONDS = 300;
-    private static final long END_MILLIS = 5000;
-    private static final String CLUSTER = "demo";
 
     private final Options options;
     private final Tools tools;
     private final Screen screen;
-    private final DemoFolder folder;
-    private final List<Child> children = new CopyOnWriteArrayList<>();
-    private final Map<Child, CompletableFuture<JsonNode>> ready = new ConcurrentHashMap<>();
+    private final DemoSwarm swarm;
     private final CompletableFuture<JsonNode> swarmReady = new CompletableFuture<>();
-    private final CompletableFuture<Void> firstDeath = new CompletableFuture<>();
     private final Map<String, JsonNode> progress = new ConcurrentHashMap<>();
     private final boolean[] stepsSeen = new boolean[20];
     private volatile @Nullable JsonNode placement;
@@ -59,7 +43,6 @@ public final class Demo {
     private volatile boolean talking;
     private int pieces;
     private volatile int expectedTokens;
-    private volatile boolean ending;
 
     /** A stage that was killed in the middle of the answer. */
     static final class Victim {
@@ -115,46 +98,22 @@ public final class Demo {
         String software();
     }
 
-    private Demo(Options options, Tools tools, Screen screen, DemoFolder folder) {
+    private Demo(Options options, Tools tools, Screen screen, DemoSwarm swarm) {
         this.options = options;
         this.tools = tools;
         this.screen = screen;
-        this.folder = folder;
+        this.swarm = swarm;
     }
 
     /** Runs the demo; returns the exit code. */
     public static int run(Options options, Tools tools) throws IOException, InterruptedException {
-        PrintStream out = new PrintStream(
-                options.json()
-                        ? new java.io.FileOutputStream(java.io.FileDescriptor.err)
-                        : new java.io.FileOutputStream(java.io.FileDescriptor.out),
-                true,
-                StandardCharsets.UTF_8);
-        boolean terminal =
-                System.console() != null && System.console().isTerminal() && System.getenv("NO_COLOR") == null;
-        var demo = new Demo(options, tools, new Screen(out, terminal), DemoFolder.create(temporary()));
-        Thread atExit = Thread.ofPlatform().unstarted(demo::end);
-        Runtime.getRuntime().addShutdownHook(atExit);
-        int exit = 1;
-        try {
-            exit = demo.play(out);
-            return exit;
-        } finally {
-            if (exit != 0 || !options.keep()) {
-                demo.end();
-            }
-            try {
-                Runtime.getRuntime().removeShutdownHook(atExit);
-            } catch (IllegalStateException shuttingDown) {
-                Thread.sleep(Long.MAX_VALUE); // until the JVM is gone: who ended it needs no word of what that broke
-            }
-        }
+        return DemoSwarm.run(tools, options.json(), (swarm, screen) -> new Demo(options, tools, screen, swarm).play());
     }
 
-    private int play(PrintStream out) throws IOException, InterruptedException {
+    private int play() throws IOException, InterruptedException {
         long begun = System.nanoTime();
-        Path model = options.model() == null ? bundledModel() : options.model();
-        Path seeds = Files.createDirectories(folder.path().resolve("rendezvous/seed"));
+        Path model = options.model() == null ? swarm.bundled("stories-q8_0.gguf") : options.model();
+        Path seeds = Files.createDirectories(swarm.folder().resolve("rendezvous/seed"));
         var coordinating =
                 new ArrayList<>(List.of("--set", "api.port=0", "--set", "coordinator.nodes=" + options.nodes()));
         if (options.magnet()) {
@@ -164,7 +123,7 @@ public final class Demo {
         }
 
         Child rendezvous = start("rendezvous", "rendezvous", "--seed-dir", seeds.toString());
-        Endpoint bootstrap = endpoint(awaitReady(rendezvous));
+        Endpoint bootstrap = DemoSwarm.endpoint(swarm.awaitReady(rendezvous));
         coordinating.addAll(List.of("--bootstrap", bootstrap.toString()));
         var nodes = new ArrayList<Child>();
         Child coordinator = start("coordinator", "coordinator", coordinating.toArray(String[]::new));
@@ -172,19 +131,19 @@ public final class Demo {
             // The demo compares bits, and only the kernels of the CPU add in the same order everywhere.
             nodes.add(start("node-" + (i + 1), "node", "--bootstrap", bootstrap.toString(), "--device", "cpu"));
         }
-        var reference = inBackground(
+        var reference = DemoSwarm.inBackground(
                 () -> tools.generate(model, options.prompt().text(), options.tokens(), options.sampling()));
         reference.whenComplete((_, failure) -> {
             if (failure != null) {
-                firstDeath.completeExceptionally(failure); // what one process refuses, the swarm need not be asked
+                swarm.fail(failure); // what one process refuses, the swarm need not be asked
             }
         });
         for (Child node : nodes) {
-            awaitReady(node);
+            swarm.awaitReady(node);
         }
-        JsonNode coordinatorReady = awaitReady(coordinator);
-        await(swarmReady, READY_SECONDS, "the swarm did not become ready", coordinator);
-        Reference alone = await(reference, READY_SECONDS, "one process gave no answer to compare with", null);
+        JsonNode coordinatorReady = swarm.awaitReady(coordinator);
+        swarm.await(swarmReady, READY_SECONDS, "the swarm did not become ready", coordinator);
+        Reference alone = swarm.await(reference, READY_SECONDS, "one process gave no answer to compare with", null);
         expectedTokens = alone.tokens().size();
         talking = true;
         screen.settle();
@@ -193,7 +152,7 @@ public final class Demo {
         try (var client = new GenerateClient(null, tools.software())) {
             screen.text(options.prompt().shown());
             answer = client.generate(
-                    List.of(endpoint(coordinatorReady)),
+                    List.of(DemoSwarm.endpoint(coordinatorReady)),
                     new Frame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
                     this::hear);
             screen.text("\n\n");
@@ -217,8 +176,8 @@ public final class Demo {
             return 1;
         }
         if (options.keep()) {
-            keep();
-            screen.line("The swarm stays. Ask it: shoal generate --at " + endpoint(coordinatorReady)
+            swarm.keep();
+            screen.line("The swarm stays. Ask it: shoal generate --at " + DemoSwarm.endpoint(coordinatorReady)
                     + " --prompt TEXT, or over HTTP at "
                     + coordinatorReady.path("api").asString() + "   End it: shoal demo --stop");
         }
@@ -226,7 +185,7 @@ public final class Demo {
     }
 
     private void split(Path model, Path seeds) throws InterruptedException {
-        var splitting = inBackground(() -> {
+        var splitting = DemoSwarm.inBackground(() -> {
             tools.split(model, options.shards(), seeds);
             return seeds;
         });
@@ -237,13 +196,13 @@ public final class Demo {
                 options.shards(),
                 options.nodes(),
                 options.nodes() + 2));
-        await(splitting, START_SECONDS, "the model was not split", null);
+        swarm.await(splitting, DemoSwarm.START_SECONDS, "the model was not split", null);
     }
 
     /** Starts the seeder, and returns its magnet link. */
     private String seed(Path model) throws IOException, InterruptedException {
-        var only =
-                new MagnetSeeder(model, folder.path().resolve(MagnetSeeder.NAME).resolve("seed"));
+        var only = new MagnetSeeder(
+                model, swarm.folder().resolve(MagnetSeeder.NAME).resolve("seed"));
         seeder = only;
         screen.line(String.format(
                 Locale.ROOT,
@@ -252,7 +211,7 @@ public final class Demo {
                 options.nodes(),
                 Summary.kib(only.rate())));
         Child seeding = start(MagnetSeeder.NAME, "rendezvous", only.options());
-        String link = tools.link(only.file(), endpoint(awaitReady(seeding)));
+        String link = tools.link(only.file(), DemoSwarm.endpoint(swarm.awaitReady(seeding)));
         screen.line(link);
         return link;
     }
@@ -291,18 +250,14 @@ public final class Demo {
         JsonNode stages = Objects.requireNonNull(placement).path("stages");
         JsonNode stage = stages.get(stages.size() / 2);
         String id = stage.path("node").asString();
-        for (Child child : children) {
-            if (Objects.requireNonNull(ready.get(child))
-                    .join()
-                    .path("id")
-                    .asString()
-                    .equals(id)) {
+        for (Child child : swarm.children()) {
+            if (swarm.facts(child).path("id").asString().equals(id)) {
                 var killed = new Victim(
                         child,
                         stage.path("layers").get(0).asInt() + "–"
                                 + stage.path("layers").get(1).asInt());
                 victim = killed;
-                child.process().destroyForcibly();
+                swarm.kill(child);
                 screen.aside("kill -9 " + child.pid() + ": " + child.name() + ", layers " + killed.layers);
             }
         }
@@ -311,49 +266,11 @@ public final class Demo {
     // --------------------------------------------------------------------------------------------- processes
 
     private Child start(String name, String role, String... more) throws IOException {
-        Path home = Files.createDirectories(folder.path().resolve(name));
-        var command = new ArrayList<>(tools.command(role.equals("node")));
-        command.add(role);
-        command.addAll(List.of(
-                "--config",
-                ShippedProfile.write(role, home).toString(),
-                "--events",
-                "--exit-with-stdin",
-                "--port",
-                "0",
-                "--cluster",
-                CLUSTER));
-        command.addAll(List.of(more));
-        Child child;
-        synchronized (this) {
-            if (ending) {
-                throw new IllegalStateException("told to end before " + name + " was started");
-            }
-            child = Child.start(name, command, home, home.resolve("log"), this::heard);
-            children.add(child);
-        }
-        ready.computeIfAbsent(child, _ -> new CompletableFuture<>());
-        child.process().onExit().thenAccept(_ -> {
-            Victim killed = victim;
-            if (!ending && (killed == null || killed.child != child)) {
-                firstDeath.completeExceptionally(new IllegalStateException(
-                        name + " ended with exit code " + child.process().exitValue() + ": " + child.lastWords()));
-            }
-        });
-        return child;
+        return swarm.start(name, role, this::heard, more);
     }
 
     private void heard(Child child, JsonNode event) {
         switch (event.path("event").asString()) {
-            case "ready" -> {
-                screen.line(String.format(
-                        Locale.ROOT,
-                        "       %-12s is up: pid %d, QUIC at %s",
-                        child.name(),
-                        child.pid(),
-                        event.path("quic").asString()));
-                ready.computeIfAbsent(child, _ -> new CompletableFuture<>()).complete(event);
-            }
             case "swarm_ready" -> {
                 placement = event;
                 swarmReady.complete(event);
@@ -396,81 +313,9 @@ public final class Demo {
         screen.line(String.format(Locale.ROOT, "%2d/19  %-12s %s", number, child.name(), text));
     }
 
-    private JsonNode awaitReady(Child child) throws InterruptedException {
-        return await(ready.get(child), START_SECONDS, child.name() + " did not start", child);
-    }
-
-    private <T> T await(
-            @Nullable CompletableFuture<T> future, long seconds, String otherwise, @Nullable Child waitedFor)
-            throws InterruptedException {
-        if (future == null) {
-            throw new IllegalStateException(otherwise);
-        }
-        try {
-            CompletableFuture.anyOf(future, firstDeath).get(seconds, TimeUnit.SECONDS);
-            return future.join();
-        } catch (TimeoutException late) {
-            throw new IllegalStateException(
-                    otherwise + " within " + seconds + " s"
-                            + (waitedFor == null ? "." : "; its last words: " + waitedFor.lastWords()),
-                    late);
-        } catch (ExecutionException failure) {
-            if (failure.getCause() instanceof RuntimeException cause) {
-                throw cause;
-            }
-            throw new IllegalStateException(otherwise + ": " + failure.getCause(), failure);
-        }
-    }
-
-    private interface Work<T> {
-        T run() throws IOException;
-    }
-
-    private static <T> CompletableFuture<T> inBackground(Work<T> work) {
-        var done = new CompletableFuture<T>();
-        Thread.ofPlatform().daemon().start(() -> {
-            try {
-                done.complete(work.run());
-            } catch (IOException | RuntimeException | Error failure) {
-                done.completeExceptionally(failure);
-            }
-        });
-        return done;
-    }
-
-    private synchronized void end() {
-        if (ending) {
-            return;
-        }
-        ending = true;
-        children.forEach(Child::askToEnd);
-        long until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(END_MILLIS);
-        for (Child child : children) {
-            try {
-                child.awaitEnd(Math.max(1, TimeUnit.NANOSECONDS.toMillis(until - System.nanoTime())));
-            } catch (InterruptedException interrupted) {
-                child.process().destroyForcibly();
-            }
-        }
-        folder.delete();
-    }
-
     /** Ends all swarms that were kept; returns how many. */
     public static int stop() throws IOException {
-        return DemoFolder.stopKept(temporary());
-    }
-
-    private static Path temporary() {
-        return Path.of(System.getProperty("java.io.tmpdir"));
-    }
-
-    private void keep() throws IOException {
-        ending = true;
-        var staying = children.stream().filter(Child::isAlive).toList();
-        folder.keep(staying.stream().map(child -> child.process().toHandle()).toList());
-        for (Child child : staying) {
-            child.detach();
-        }
+        return DemoFolder.stopKept(DemoSwarm.temporary());
     }
 
     // ------------------------------------------------------------------------------------------ what came of it
@@ -499,11 +344,11 @@ public final class Demo {
         }
         var processes = new ArrayList<Summary.Member>();
         Victim killed = victim;
-        for (Child child : children) {
+        for (Child child : swarm.children()) {
             if (killed != null && killed.child == child) {
                 continue;
             }
-            JsonNode event = Objects.requireNonNull(ready.get(child)).join();
+            JsonNode event = swarm.facts(child);
             String id = event.path("id").asString();
             processes.add(new Summary.Member(
                     id,
@@ -516,22 +361,5 @@ public final class Demo {
                     event.path("kernels").asString("")));
         }
         return processes;
-    }
-
-    private static Endpoint endpoint(JsonNode readyEvent) {
-        return Endpoint.parse(readyEvent.path("quic").asString());
-    }
-
-    private Path bundledModel() throws IOException {
-        Path file = folder.path().resolve("stories-q8_0.gguf");
-        Supplier<@Nullable InputStream> resource = () -> Demo.class.getResourceAsStream("/models/stories-q8_0.gguf");
-        try (InputStream in = resource.get()) {
-            if (in == null) {
-                throw new IOException(
-                        "the bundled model is missing from the jar. Build it again, or pass --model FILE.");
-            }
-            Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING);
-        }
-        return file;
     }
 }

@@ -24,18 +24,24 @@ final class MagnetSeeder {
 
     /** @param folder gets a link to the model */
     MagnetSeeder(Path model, Path folder) throws IOException {
+        seeded = link(model, folder, "--magnet");
+        size = Files.size(model);
+    }
+
+    /** Puts a model into a folder to be seeded. @param option that needs it in one file */
+    static Path link(Path model, Path folder, String option) throws IOException {
         String name = String.valueOf(model.getFileName());
         if (SplitSet.joinedName(name) != null) {
-            throw new ProfileException(
-                    "--magnet needs a model in one file, and " + name + " is a part of a set. Leave --magnet out.");
+            throw new ProfileException(option + " needs a model in one file, and " + name
+                    + " is a part of a set. Leave " + option + " out.");
         }
-        size = Files.size(model);
-        seeded = Files.createDirectories(folder).resolve(name.endsWith(".gguf") ? name : name + ".gguf");
+        Path seeded = Files.createDirectories(folder).resolve(name.endsWith(".gguf") ? name : name + ".gguf");
         try {
             Files.createSymbolicLink(seeded, model.toRealPath());
         } catch (IOException | UnsupportedOperationException noLinks) {
             Files.copy(model, seeded);
         }
+        return seeded;
     }
 
     Path file() {

@@ -2,6 +2,7 @@ package shoal.verticles.demo;
 
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -16,6 +17,7 @@ final class Screen {
     private final PrintStream out;
     private final boolean terminal;
     private final Map<String, Bar> bars = new LinkedHashMap<>();
+    private List<String> panel = List.of();
     private int drawn;
     private long lastDrawNanos;
 
@@ -24,6 +26,17 @@ final class Screen {
     Screen(PrintStream out, boolean terminal) {
         this.out = out;
         this.terminal = terminal;
+    }
+
+    boolean isTerminal() {
+        return terminal;
+    }
+
+    /** Lines below the bars that replace those of the last call; only a terminal shows them. */
+    synchronized void panel(List<String> lines) {
+        panel = lines;
+        erase();
+        draw();
     }
 
     /** A line above the bars. */
@@ -79,7 +92,11 @@ final class Screen {
     private void draw() {
         if (terminal) {
             bars.forEach((name, bar) -> out.println(render(name, bar)));
-            drawn = bars.size();
+            if (!panel.isEmpty()) {
+                // A line that wraps in a narrow window would not be erased.
+                out.print("\u001b[?7l" + String.join("\n", panel) + "\n\u001b[?7h");
+            }
+            drawn = bars.size() + panel.size();
             out.flush();
         }
     }

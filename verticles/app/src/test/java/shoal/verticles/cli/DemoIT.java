@@ -142,6 +142,19 @@ final class DemoIT {
     }
 
     /** Runs a demo whose answer must be identical; checks that its processes were several and are gone. */
+    @Test
+    @Tag("slow")
+    void expertsComeFromEveryKindOfHolderAndOneIsKilled() {
+        var demo = program.startPlainly("demo", "demo", "--experts", "--json", "--tokens", "48");
+        assertEquals(0, demo.awaitExit(), demo::said);
+        JsonNode report = demo.json();
+        assertTrue(report.path("identical").asBoolean(), report::toString);
+        assertTrue(report.path("sources").path(report.path("killed").asString()).asLong() > 0, report::toString);
+        for (String count : List.of("hit", "miss", "prefetched", "peer_memory", "peer_disk", "own_disk")) {
+            assertTrue(report.path("counts").path(count).asLong() > 0, report::toString);
+        }
+    }
+
     private JsonNode demo(String... options) {
         var arguments = new ArrayList<String>(List.of("demo", "--json"));
         arguments.addAll(List.of(options));
