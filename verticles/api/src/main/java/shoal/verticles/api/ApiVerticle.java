@@ -106,7 +106,7 @@ public final class ApiVerticle extends VerticleBase {
         var doors = new Doors(vertx, endpoint, bus, profile);
         var models = new ModelRouter(bus, bodies, metrics, doors, inner);
         var generator = new Generator(vertx, bus, bodies, models, metrics, keepAlive);
-        var status = new StatusRoutes(bus, bodies, models, metrics);
+        var status = new StatusRoutes(bus, bodies, models, metrics, profile);
 
         Router router = Router.router(vertx);
         router.route().handler(access::checkHost).handler(access::checkOrigin);

@@ -61,7 +61,7 @@ class AuditedSwarmTest {
     @Test
     void aLiarIsBarredWithEvidenceAndTheClientSeesOnlyRightText() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            start(swarm, HOLD, OFTEN);
+            start(swarm, HOLD, OFTEN, "audit.publish=true");
             swarm.assertAnswers(20, WARM.withGrammar("root ::= [a-z ,.]+"), () -> {});
             swarm.assertAnswers(20, WARM.withMirostat(new Sampling.Mirostat(2, 0.5f)), () -> {});
             assertTrue(audits(swarm).confirmed() >= 8);
@@ -73,7 +73,15 @@ class AuditedSwarmTest {
             Verdict verdict = onlyVerdict(swarm, liar);
             swarm.log.awaitLine("coordinator .* has barred this node, .*");
 
-            Path evidence = Path.of(verdict.evidence());
+            String id = verdict.node().toHex();
+            assertEquals(
+                    id,
+                    JsonText.parse(swarm.http("/v1/shoal/nodes", ""))
+                            .at("/audits/liars/0/id")
+                            .asString());
+            assertTrue(swarm.http("/metrics", "").contains("shoal_audit_liar{node=\"" + id + "\"} 1"));
+            Path evidence =
+                    Files.writeString(directory.resolve("evidence.json"), swarm.http("/v1/shoal/evidence/" + id, ""));
             verify(evidence, "--model", SmallSwarm.MODEL.toString());
             assertRefused(
                     "the claim is not signed by node",
@@ -84,6 +92,15 @@ class AuditedSwarmTest {
                     "the input is not the one",
                     evidence,
                     json -> json.withArrayProperty("rows").add(json.at("/rows/0")));
+
+            String ask = "{\"prompt\": \"Once\", \"max_tokens\": 3, \"receipt\": true, ";
+            verify(Files.writeString(
+                    directory.resolve("whole.json"), swarm.http("/v1/completions", ask + "\"n\": 2}")));
+            List<String> events = swarm.http("/v1/completions", ask + "\"stream\": true}")
+                    .lines()
+                    .filter(line -> line.startsWith("data: {"))
+                    .toList();
+            verify(Files.writeString(directory.resolve("event.json"), events.getLast()));
 
             Path receipt = receipt(swarm, new Frame.Generate("Once upon a time", 30, WARM, List.of(".")));
             verify(receipt, "--model", SmallSwarm.MODEL.toString());
@@ -157,6 +174,8 @@ class AuditedSwarmTest {
             start(swarm, HOLD, OFTEN);
             lies.put("spare audits", AuditedSwarmTest::flipOneBit);
             swarm.assertAnswers(40, WARM, () -> {});
+            assertTrue(swarm.http("/v1/shoal/evidence/" + swarm.id("spare").toHex(), "")
+                    .contains("set audit.publish"));
             verify(Path.of(onlyVerdict(swarm, "spare").evidence()), "--model", SmallSwarm.MODEL.toString());
         }
     }
@@ -252,6 +271,39 @@ class AuditedSwarmTest {
             assertEquals(List.of(), audits(swarm).liars());
             swarm.log.awaitLine("layers .* are not audited: its kernels add in an order of their own");
         }
+    }
+
+    @Test
+    @Tag("slow")
+    void prefixesThatWereKeptBeforeAConvictionAreDeleted() throws Exception {
+        try (var swarm = new SmallSwarm(directory)) {
+            node(swarm, "one", "prefix.minTokens=64");
+            node(swarm, "other", "prefix.minTokens=64");
+            swarm.start(Role.COORDINATOR, "coordinator", "coordinator.nodes=2", "prefix.minTokens=64");
+            swarm.log.awaitLine("ready: .*");
+            swarm.http("/v1/completions", "{\"max_tokens\": 2, \"prompt\": \"" + "The cat sat. ".repeat(80) + "\"}");
+            swarm.log.awaitLine(".* is kept on the disk");
+            swarm.log.awaitLine(".* is kept on the disk");
+            assertEquals(2, keptPrefixes());
+            swarm.stop("coordinator");
+            swarm.start(Role.COORDINATOR, "coordinator", "coordinator.nodes=2", HOLD);
+            swarm.log.awaitLine("ready: .*");
+            String liar = stages(swarm).getFirst();
+            lies.put(liar, AuditedSwarmTest::flipOneBit);
+            swarm.assertAnswers(40, WARM, () -> {});
+            onlyVerdict(swarm, liar);
+            assertEquals(0, keptPrefixes());
+        }
+    }
+
+    private long keptPrefixes() throws IOException {
+        long count = 0;
+        for (String node : List.of("one", "other")) {
+            try (Stream<Path> files = Files.list(directory.resolve(node).resolve("kept"))) {
+                count += files.count();
+            }
+        }
+        return count;
     }
 
     /** Two nodes that compute and a spare. Returns the two in the order of their layers. */

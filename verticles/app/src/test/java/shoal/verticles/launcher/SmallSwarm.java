@@ -5,6 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
+import java.net.URI;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -166,6 +169,19 @@ final class SmallSwarm implements AutoCloseable {
     /** The first decorator that is given for a name counts. */
     void aroundKernels(String name, UnaryOperator<Kernels> decorator) {
         aroundKernels.putIfAbsent(name, decorator);
+    }
+
+    /** The body of the coordinator's answer to a GET, or to a POST if there is a body. */
+    String http(String path, String body) throws Exception {
+        var request = HttpRequest.newBuilder(
+                URI.create(processes.get("coordinator").api()).resolve(path));
+        if (!body.isEmpty()) {
+            request.header("Content-Type", "application/json").POST(HttpRequest.BodyPublishers.ofString(body));
+        }
+        try (var client = java.net.http.HttpClient.newHttpClient()) {
+            return client.send(request.build(), HttpResponse.BodyHandlers.ofString())
+                    .body();
+        }
     }
 
     CommandBus bus(String name) {

@@ -355,7 +355,14 @@ public record Profile(
 
     public record Prefill(boolean serve) {}
 
-    public record Audit(int percent, int tokens, boolean hold, boolean byCoordinator, long logBytes, long cacheBytes) {
+    public record Audit(
+            int percent,
+            int tokens,
+            boolean hold,
+            boolean byCoordinator,
+            boolean publish,
+            long logBytes,
+            long cacheBytes) {
         /** Tokens that are held back for audits would be no better for it unless all were audited. */
         public int effectivePercent() {
             return hold ? 100 : percent;

@@ -238,6 +238,7 @@ final class Audits {
     // ----------------------------------------------------------------------------------------- findings
 
     Future<?> convict(Evidence evidence, Hash256 right) {
+        generations.purgePrefixes(); // The node may have lied before audits were on.
         return liars.convict(evidence, right);
     }
 

@@ -202,6 +202,10 @@ final class Generations implements Served.Wires {
                 .forEach(served -> served.lost(message));
     }
 
+    void purgePrefixes() {
+        models.values().forEach(Served::purgePrefixes);
+    }
+
     void listen(Course listener) {
         course = listener;
     }
@@ -471,6 +475,11 @@ final class Generations implements Served.Wires {
     @Override
     public Future<?> joined(long number, Pipeline now) {
         return audits == null ? Future.succeededFuture() : audits.joined(number, now);
+    }
+
+    @Override
+    public boolean isBarred(NodeId node) {
+        return audits != null && audits.liars().isBarred(node);
     }
 
     @Override

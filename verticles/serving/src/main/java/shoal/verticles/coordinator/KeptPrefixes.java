@@ -9,11 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
 import shoal.codec.prefix.PageHashes;
@@ -73,7 +75,7 @@ final class KeptPrefixes {
     }
 
     /** The stages of a pipeline have joined. @param orders of their sums; roundedAfter as {@link Pipeline#roundedAfter} */
-    void placed(Pipeline now, List<String> orders, List<Integer> roundedAfter) {
+    void placed(Pipeline now, List<String> orders, List<Integer> roundedAfter, Predicate<NodeId> barred) {
         String before = order;
         order = orders.stream().distinct().count() == 1 && roundedAfter.isEmpty()
                 ? orders.getFirst()
@@ -84,7 +86,7 @@ final class KeptPrefixes {
                                                 .toList() + roundedAfter)
                                 .getBytes(StandardCharsets.UTF_8));
         mixed = scheduler.size() > 0 && (mixed || !before.isEmpty() && !before.equals(order));
-        stages = new PipelinePrefixes(peers, profile, number, now);
+        stages = new PipelinePrefixes(peers, profile, number, now, barred);
     }
 
     void submit(Scheduler.Request request) {

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
@@ -36,13 +37,15 @@ final class PipelinePrefixes {
     private final Profile profile;
     private final long number;
     private final Pipeline pipeline;
+    private final Predicate<NodeId> barred;
 
     /** The cache type of all stages, once they have told the same. Otherwise their states would be labelled wrongly. */
     private @Nullable String cache;
 
     private record Answer(NodeId node, PrefixMessage.Found found) {}
 
-    PipelinePrefixes(Peers peers, Profile profile, long number, Pipeline pipeline) {
+    PipelinePrefixes(Peers peers, Profile profile, long number, Pipeline pipeline, Predicate<NodeId> barred) {
+        this.barred = barred;
         this.peers = peers;
         this.profile = profile;
         this.number = number;
@@ -136,6 +139,7 @@ final class PipelinePrefixes {
 
     private boolean mayBeAsked(PeerConnection node) {
         return node.has(Feature.PREFIXES)
+                && !barred.test(node.id())
                 && (pipeline.runsOn(node.id())
                         || node.role() == Role.NODE
                                 && node.isTrusted()

@@ -104,6 +104,9 @@ final class Served {
         /** Whether a node may see token ids. */
         boolean trusts(NodeId node);
 
+        /** Whether a node was convicted of a false result. */
+        boolean isBarred(NodeId node);
+
         /** Under which this coordinator works. */
         int term();
 
@@ -246,6 +249,11 @@ final class Served {
         }
     }
 
+    /** The nodes delete the prefixes that they have kept of this model on their disks. */
+    void purgePrefixes() {
+        prefixes.purge();
+    }
+
     /** No later request shares a prefix with one that is over by now. */
     void dropKept() {
         driver.feed(new Input.DropKept());
@@ -372,7 +380,7 @@ final class Served {
             running.values().forEach(generation -> generation.exact = false);
         }
         roundedAfter = rounded;
-        prefixes.placed(now, orders, rounded);
+        prefixes.placed(now, orders, rounded, wires::isBarred);
         int pages = Integer.MAX_VALUE;
         for (Result.TaskAccepted stage : accepted) {
             pages = Math.min(pages, stage.pages());

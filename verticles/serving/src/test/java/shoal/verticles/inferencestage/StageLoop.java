@@ -49,6 +49,7 @@ final class StageLoop implements AutoCloseable {
     private final Tokenizer tokenizer;
     int failures;
     boolean mayFail;
+    private boolean transcribes;
     private final ArrayDeque<StagePaging.Deferral> deferrals = new ArrayDeque<>();
     private final List<Stage> layers;
     ActivationType type;
@@ -122,6 +123,9 @@ final class StageLoop implements AutoCloseable {
         epoch = epoch.next();
         for (PipelineStage stage : stages) {
             stage.join(epoch);
+            if (transcribes) {
+                stage.witness().begin(1 << 26);
+            }
         }
         List<StageTraits.Room> rooms = layers.stream()
                 .map(stage ->
@@ -130,6 +134,14 @@ final class StageLoop implements AutoCloseable {
         var traits = new StageTraits(
                 rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null, draftModel != null, false);
         inputs.add(new Input.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
+    }
+
+    /** Requests from now on are transcribed. */
+    void transcribe() {
+        transcribes = true;
+        for (PipelineStage stage : stages) {
+            stage.witness().begin(1 << 26);
+        }
     }
 
     void takeOver(int... lost) {
@@ -151,7 +163,7 @@ final class StageLoop implements AutoCloseable {
 
     void submit(long session, List<Integer> prompt, Sampling sampling, boolean scored) {
         said.put(session, new ArrayList<>());
-        inputs.add(new Input.Submit(new Scheduler.Request(
+        var request = new Scheduler.Request(
                 session,
                 prompt,
                 prompt.size(),
@@ -161,7 +173,8 @@ final class StageLoop implements AutoCloseable {
                 sampling,
                 10,
                 "user",
-                scored)));
+                scored);
+        inputs.add(transcribes ? new Input.SubmitTranscribed(request) : new Input.Submit(request));
     }
 
     /** @return false when nothing is left to do */
