@@ -26,6 +26,7 @@ public final class ExpertsCommand extends BenchCommand {
     static {
         PARTS.put("paging", new PagingPart());
         PARTS.put("hits", new HitsPart());
+        PARTS.put("topics", new TopicsPart());
 
         PARTS.put("peer", new PeerPart());
         PARTS.put("distance", new DistancePart());
@@ -41,7 +42,7 @@ public final class ExpertsCommand extends BenchCommand {
             names = "--parts",
             split = ",",
             paramLabel = "NAME",
-            description = "Which of paging, hits, peer, distance, prefill, prefix, liars; default all.")
+            description = "Which of paging, hits, topics, peer, distance, prefill, prefix, liars; default all.")
     private @Nullable List<String> parts;
 
     @Option(

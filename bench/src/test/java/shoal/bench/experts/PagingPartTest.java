@@ -22,7 +22,7 @@ class PagingPartTest {
                 0,
                 new CommandLine(new ExpertsCommand())
                         .execute(
-                                "--parts=paging,hits",
+                                "--parts=paging,hits,topics",
                                 "--tiny",
                                 "--mixture=mixtral-tiny",
                                 "--model=" + mixture,

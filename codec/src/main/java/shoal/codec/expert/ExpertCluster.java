@@ -47,8 +47,8 @@ public final class ExpertCluster {
         return Collections.unmodifiableMap(words);
     }
 
-    /** The most used first. */
-    public List<ExpertId> ranked() {
+    /** The greatest share first. */
+    static List<ExpertId> ranked(Map<ExpertId, Float> shares) {
         return shares.entrySet().stream()
                 .sorted(Map.Entry.<ExpertId, Float>comparingByValue()
                         .reversed()

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Reads a prompt and names the clusters of experts that it will probably need: by keyword rules, and where none matches by a naive Bayes
@@ -19,6 +20,9 @@ import java.util.stream.IntStream;
 public final class Gatekeeper {
     /** A trained cluster is named if it is at least this likely. */
     private static final double LEAST_CHANCE = 0.25;
+
+    /** A cluster of few requests says little, so the usage of all clusters counts beside it as so many requests. */
+    private static final double PRIOR_REQUESTS = 4;
 
     private final SequencedMap<KeywordRule, ExpertCluster> ruled = new LinkedHashMap<>();
     private List<ExpertCluster> trained = List.of();
@@ -89,12 +93,35 @@ public final class Gatekeeper {
         var expected = new HashMap<ExpertId, Float>();
         for (Choice choice : choices) {
             ruled.forEach((rule, cluster) -> experts.addAll(cluster == choice.cluster() ? rule.experts() : List.of()));
-            choice.cluster()
-                    .shares()
-                    .forEach((id, share) -> expected.merge(id, share * (float) choice.chance(), Float::sum));
+            add(expected, choice.cluster(), choice.chance() * choice.cluster().requests());
         }
-        experts.addAll(new ExpertCluster("", 0, expected, Map.of()).ranked());
+        if (!choices.isEmpty()) {
+            int requests = all().mapToInt(ExpertCluster::requests).sum();
+            all().forEach(cluster ->
+                    add(expected, cluster, PRIOR_REQUESTS * cluster.requests() / Math.max(1, requests)));
+        }
+        experts.addAll(ExpertCluster.ranked(expected));
         return experts.stream().limit(most).toList();
+    }
+
+    private static void add(Map<ExpertId, Float> sums, ExpertCluster cluster, double weight) {
+        cluster.shares().forEach((id, share) -> sums.merge(id, share * (float) weight, Float::sum));
+    }
+
+    private Stream<ExpertCluster> all() {
+        return Stream.concat(ruled.values().stream(), trained.stream());
+    }
+
+    /** A cluster's experts, first those that it uses more than all clusters together do. */
+    public List<ExpertId> typical(ExpertCluster cluster) {
+        List<ExpertCluster> all = all().filter(each -> each.requests() > 0).toList();
+        var excess = new HashMap<>(cluster.shares());
+        excess.replaceAll((id, share) -> share
+                - (float) all.stream()
+                                .mapToDouble(each -> each.shares().getOrDefault(id, 0f))
+                                .sum()
+                        / (all.size() + 1));
+        return ExpertCluster.ranked(excess);
     }
 
     /** Adapts the clusters that rules named for a request, and the trained cluster whose usage is most like its own. */

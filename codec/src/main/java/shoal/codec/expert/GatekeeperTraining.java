@@ -33,8 +33,8 @@ public record GatekeeperTraining(List<ExpertCluster> clusters, int requests, dou
                     "the coordinator knows the experts of " + requests.size() + " requests, and training needs "
                             + LEAST_REQUESTS + ". Use the model for a while, then train again.");
         }
-        int count = Math.min(
-                requests.size() / 2, clusters > 0 ? clusters : Math.min(16, (int) Math.sqrt(requests.size() / 2.0)));
+        int count =
+                Math.min(requests.size() / 2, clusters > 0 ? clusters : Math.min(16, (int) Math.sqrt(requests.size())));
         Map<Boolean, List<Integer>> heldOut = IntStream.range(0, requests.size())
                 .boxed()
                 .collect(Collectors.partitioningBy(i -> i % HELD_OUT == HELD_OUT - 1));

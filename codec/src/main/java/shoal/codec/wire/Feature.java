@@ -17,7 +17,7 @@ public enum Feature {
     /** The sender knows {@link StreamKind#EXPERTS}; it may still refuse such streams. */
     EXPERTS(null),
     /** The sender takes {@link Frame.ExpertReport} and {@link ErrorCode#WAITING} from stages. */
-    PAGING(StreamKind.STAGE),
+    PAGING(null),
     /** The sender takes {@link StreamKind#RELAY}. */
     RELAY(StreamKind.RELAY),
     /** The sender knows {@link StreamKind#PREFIX} and {@link StreamKind#PREFILL}; it may still refuse them. */

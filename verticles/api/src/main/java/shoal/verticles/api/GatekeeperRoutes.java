@@ -5,9 +5,7 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.command.CommandException;
 import shoal.codec.expert.GatekeeperTraining;
-import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.ModelCard;
@@ -49,12 +47,7 @@ record GatekeeperRoutes(CommandBus bus, ModelRouter models) {
         Integer clusters = Fields.flag(body, "train")
                 ? Fields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
                 : null;
-        return bus.ask(Addresses.GATEKEEPER, new Local.AskGatekeeper(clusters))
-                .recover(failure -> Future.failedFuture(
-                        failure instanceof CommandException
-                                ? ApiException.of(409, "gatekeeper_not_ready", String.valueOf(failure.getMessage()))
-                                : failure))
-                .onSuccess(told -> write(request, told));
+        return bus.ask(Addresses.GATEKEEPER, new Local.AskGatekeeper(clusters)).onSuccess(told -> write(request, told));
     }
 
     private static void write(RoutingContext request, Local.GatekeeperTold told) {

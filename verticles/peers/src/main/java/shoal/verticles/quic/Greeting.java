@@ -253,12 +253,13 @@ final class Greeting {
         if (!protocol(connection).allowsLaterFields()) {
             return Introduction.NONE;
         }
-        // Connections are made before the verticles that take these streams start.
         var features = new ArrayList<>(Feature.of(endpoint.takenKinds()));
+        // A connection may be older than the verticles that need these.
+        features.add(Feature.PAGING.text());
         features.add(Feature.PREFIXES.text());
         features.add(Feature.EXPERTS.text());
         if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
-            // A connection may be older than the verticle that takes the streams, and its node would never be audited.
+
             features.add(Feature.AUDIT.text());
         }
         if (guest) {

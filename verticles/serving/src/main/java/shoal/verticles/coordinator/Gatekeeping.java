@@ -3,6 +3,7 @@ package shoal.verticles.coordinator;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -117,15 +118,18 @@ final class Gatekeeping {
             List<Integer> last =
                     request.tokens().subList(Math.max(0, request.promptSize() - LAST_TOKENS), request.promptSize());
             Tokenizer tokenizer = served.model().tokenizer();
-            // Control tokens give no text, so that a chat template's markers are no words.
-            running.put(
-                    request.session(),
-                    read(
-                            served,
-                            () -> new String(
-                                    new Local.Tokenized(last, id -> tokenizer.bytes(id, false)).bytes(),
-                                    StandardCharsets.UTF_8)));
+            running.put(request.session(), read(served, () -> text(last, tokenizer)));
         }
+    }
+
+    /** A control token counts as a space, so that a chat template's markers are no words and join none. */
+    private static String text(List<Integer> tokens, Tokenizer tokenizer) {
+        var text = new ByteArrayOutputStream();
+        for (int token : tokens) {
+            byte[] bytes = tokenizer.bytes(token, false);
+            text.writeBytes(bytes.length == 0 ? new byte[] {' '} : bytes);
+        }
+        return text.toString(StandardCharsets.UTF_8);
     }
 
     void ends(Served served, long session) {
@@ -210,13 +214,13 @@ final class Gatekeeping {
         return told;
     }
 
-    private static Map<String, Object> describe(ExpertCluster cluster, boolean byRule) {
+    private Map<String, Object> describe(ExpertCluster cluster, boolean byRule) {
         var told = named(cluster, byRule);
         told.put("requests", cluster.requests());
         told.put("experts", cluster.shares().size());
         told.put(
-                "most_used",
-                cluster.ranked().stream()
+                "typical",
+                gatekeeper.typical(cluster).stream()
                         .limit(SHOWN_EXPERTS)
                         .map(ExpertId::text)
                         .toList());

@@ -32,6 +32,7 @@ import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.base.Endpoint;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -216,6 +217,12 @@ public final class GenerateCommand implements Callable<Integer> {
             var result = result(generation.promptTokens(), generation.tokens(), generation.text());
             result.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
             prefixOptions.tell(result);
+            if (local.expertCounts() instanceof ExpertCounts counts) {
+                result.put("experts", LocalExperts.json(counts));
+                if (!json) {
+                    System.err.print(System.lineSeparator() + LocalExperts.summary(counts));
+                }
+            }
             if (drafter != null || generation.drafted() > 0) {
                 result.put("drafted", generation.drafted());
                 result.put("accepted", generation.accepted());

@@ -2,6 +2,8 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.expert.DiskExperts;
 import shoal.bridge.expert.ExpertBuffer;
@@ -48,6 +50,20 @@ final class LocalExperts {
                 cache.limitBytes() / 1_000_000,
                 all / 1_000_000,
                 100.0 * cache.limitBytes() / all);
+    }
+
+    static Map<String, Long> json(ExpertCounts counts) {
+        return new TreeMap<>(Map.of(
+                "hits",
+                counts.hits(),
+                "late",
+                counts.late(),
+                "misses",
+                counts.misses(),
+                "loaded_bytes",
+                counts.loadedBytes(),
+                "wasted_bytes",
+                counts.wastedBytes()));
     }
 
     static String summary(ExpertCounts counts) {

@@ -24,6 +24,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.MalformedException;
+import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.VocabularyFile;
@@ -169,6 +170,11 @@ public final class LocalModel implements AutoCloseable {
         return StageHost.orderOf(kernels);
     }
 
+    /** Null if its experts are not paged. */
+    @Nullable ExpertCounts expertCounts() {
+        return experts == null ? null : experts.counts();
+    }
+
     public LocalGenerator generator() {
         return generator;
     }
@@ -185,9 +191,7 @@ public final class LocalModel implements AutoCloseable {
     public void close() {
         generator.close();
         if (experts != null) {
-            if (experts.counts().uses() > 0) {
-                System.err.println(LocalExperts.summary(experts.counts()));
-            }
+
             experts.close();
         }
         kernels.close();

@@ -87,7 +87,7 @@ public final class GatekeeperCommand implements Callable<Integer> {
         }
         String row = "%-16s %-10s %8s %8s  %s%n";
         text.append(String.format(
-                Locale.ROOT, "%n" + row, "cluster", "named by", "requests", "experts", "most used (layer:expert)"));
+                Locale.ROOT, "%n" + row, "cluster", "named by", "requests", "experts", "typical (layer:expert)"));
         for (JsonNode cluster : told.path("clusters")) {
             text.append(String.format(
                     Locale.ROOT,
@@ -96,7 +96,7 @@ public final class GatekeeperCommand implements Callable<Integer> {
                     cluster.path("by").asString(),
                     cluster.path("requests").asInt(),
                     cluster.path("experts").asInt(),
-                    cluster.path("most_used")
+                    cluster.path("typical")
                             .valueStream()
                             .limit(5)
                             .map(JsonNode::asString)

@@ -1,0 +1,94 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Role;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** A coordinator and a node that pages, asked over HTTP. */
+@Timeout(240)
+class GatekeeperSwarmTest {
+    @TempDir
+    Path directory;
+
+    private final HttpClient client = HttpClient.newHttpClient();
+    private URI api;
+
+    private JsonNode post(String path, String body) throws Exception {
+        return JsonMapper.shared()
+                .readTree(send(HttpRequest.newBuilder(api.resolve(path))
+                        .header("Content-Type", "application/json")
+                        .POST(HttpRequest.BodyPublishers.ofString(body.replace('\'', '"')))));
+    }
+
+    private String send(HttpRequest.Builder request) throws Exception {
+        return client.send(request.build(), HttpResponse.BodyHandlers.ofString())
+                .body();
+    }
+
+    private void startCoordinator(SmallSwarm swarm) throws Exception {
+        swarm.start(
+                Role.COORDINATOR,
+                "coordinator",
+                "gatekeeper.rules=[{\"name\":\"sea\",\"keywords\":[\"blue whale\"],\"experts\":[\"1:2\"]}]");
+        api = URI.create(swarm.log.awaitLine("answers programs at .*").getLast().replace("answers programs at ", ""));
+        swarm.awaitReady("node");
+    }
+
+    @Test
+    void rulesAndTrainedClustersReachTheStageAndOutliveTheCoordinator() throws Exception {
+        Path model = directory.resolve("mixture.gguf");
+        RandomModel.write(Recipe.of("mixtral-tiny"), FileType.Q8_0, false, 1, model, _ -> {});
+        try (client;
+                var swarm = new SmallSwarm(directory, model)) {
+            swarm.node("node", 0, "compute.expertBytes=1000000");
+            startCoordinator(swarm);
+            assertEquals(
+                    "{'paging':true,'clusters':[{'name':'sea','by':'rule','chance':1.0}],'experts':1}",
+                    post("/v1/shoal/prefetch", "{'messages':[{'content':'A Blue Whale sw'}]}")
+                            .toString()
+                            .replace('"', '\''));
+            assertTrue(post("/v1/shoal/gatekeeper", "{'train':true}")
+                    .toString()
+                    .contains("0 requests, and training needs 10"));
+
+            // A request's usage arrives before the next one's first token, since both take the stage's one stream.
+            for (int i = 0; i <= 10; i++) {
+                post("/v1/completions", "{'max_tokens':3,'prompt':'" + (i % 2 == 0 ? "rabbit " : "dragon ") + i + "'}");
+            }
+            assertEquals(
+                    List.of(new ExpertId(1, 2)),
+                    swarm.received.get("node").stream()
+                            .flatMap(frame ->
+                                    frame instanceof Frame.ExpertWish wish ? wish.announced().stream() : Stream.empty())
+                            .toList());
+            String metrics = send(HttpRequest.newBuilder(api.resolve("/metrics")));
+            assertTrue(metrics.matches("(?s).*\nshoal_expert_misses_total\\{[^}]*} [1-9].*"), metrics);
+            JsonNode trained = post("/v1/shoal/gatekeeper", "{'train':true}");
+            assertEquals("classifier", trained.at("/clusters/1/by").asString(), trained::toString);
+
+            swarm.stop("coordinator");
+            startCoordinator(swarm);
+            JsonNode named = post("/v1/shoal/prefetch", "{'prompt':'the rabbit'}");
+            assertEquals("classifier", named.at("/clusters/0/by").asString(), named::toString);
+            assertTrue(named.path("experts").asInt() >= 6, named::toString);
+        }
+    }
+}
