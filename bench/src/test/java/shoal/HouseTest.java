@@ -94,6 +94,7 @@ class HouseTest {
         may("bench.experts", "bridge.generate", "bridge.hash", "bridge.kernel", "bridge.model", "bridge.prefix");
         may("bench.experts", "codec.base", "codec.metainfo", "codec.prefix", "codec.wire", "verticles.cli.model");
         may("bench.experts", "verticles.client", "verticles.config", "verticles.identity", "verticles.launcher");
+        may("bench.experts", "verticles.cli.common");
         may("bench.experts", "verticles.peer", "verticles.prefix", "verticles.quic", "verticles.store");
         may("verticles.cli", "bridge.prefix", "codec.prefix", "verticles.prefix");
         may("codec.dht", "codec.base", "codec.wire");

@@ -13,7 +13,6 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.report.Report;
 import shoal.bridge.generate.PromptSource;
@@ -25,6 +24,7 @@ import shoal.bridge.make.Recipe;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Role;
+import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
@@ -46,6 +46,7 @@ final class PrefillPart implements Part {
 
     @Override
     public void measure(Setup setup, Report report) throws Exception {
+        ConsoleLog.setLevel("warn");
         Path model = Files.createDirectories(setup.scratch().resolve("prefill/seeds"))
                 .resolve("reader.gguf");
         if (setup.tiny()) {
@@ -90,7 +91,7 @@ final class PrefillPart implements Part {
         }
         report.note(
                 "The weak asker has one thread and the Java kernels, as a machine without the native library has."
-                        + " Askers and reader share this machine's cores. Each round measures the asker anew, and that counts.");
+                        + " Askers and reader share this machine's cores. The time to the first token includes measuring the asker and the link.");
     }
 
     private static RoleProcess start(LocalSwarm swarm, Role role, String... keys)
@@ -119,13 +120,17 @@ final class PrefillPart implements Part {
                 "unit",
                 "s");
         var chosen = new ArrayList<TimedModel.Answer>();
+        var prefillNanos = new ArrayList<Long>();
         var declined = new ArrayList<TimedModel.Answer>();
         for (int round = 0; round < (setup.tiny() ? 1 : ROUNDS); round++) {
             var outcome = new AtomicReference<RemotePrefill.Outcome>();
             TimedModel.Answer answer = local.answer(prompt, remote.apply(outcome::set));
             RemotePrefill.Outcome told = Objects.requireNonNull(outcome.get());
             setup.progress().accept(asker + " asker: " + told.words());
-            (told.tokens() > 0 ? chosen : declined).add(answer);
+            (told.nanos() > 0 ? chosen : declined).add(answer);
+            if (told.nanos() > 0) {
+                prefillNanos.add(told.nanos());
+            }
             if (told.exact() && !answer.tokens().equals(alone.tokens())) {
                 report.fail("the " + asker + " asker's answer differs after a prefill.");
             }
@@ -135,12 +140,22 @@ final class PrefillPart implements Part {
                     "what",
                     asker + " asker: first token, prefill not chosen " + declined.size() + " times",
                     "value",
-                    median(declined, TimedModel.Answer::firstTokenNanos),
+                    median(declined.stream()
+                            .map(TimedModel.Answer::firstTokenNanos)
+                            .toList()),
                     "unit",
                     "s");
         }
         if (!chosen.isEmpty()) {
-            double seconds = median(chosen, TimedModel.Answer::firstTokenNanos);
+            double seconds = median(
+                    chosen.stream().map(TimedModel.Answer::firstTokenNanos).toList());
+            report.row(
+                    "what",
+                    asker + " asker: remote prefill of " + (prompt.length - 1) + " tokens",
+                    "value",
+                    median(prefillNanos),
+                    "unit",
+                    "s");
             report.row(
                     "what",
                     asker + " asker: first token, prefill chosen " + chosen.size() + " times",
@@ -148,12 +163,17 @@ final class PrefillPart implements Part {
                     seconds,
                     "unit",
                     "s");
-            report.ratio("prefill, " + asker + " asker: alone / remote", alone.firstTokenNanos() / 1e9 / seconds, 1);
-            report.ratio("prefill, " + asker + " asker: 2 s / remote", AIM_SECONDS / seconds, 1);
+            report.ratio(
+                    "prefill, " + asker + " asker: first token alone / with it",
+                    alone.firstTokenNanos() / 1e9 / seconds,
+                    1);
+            report.ratio(
+                    "prefill, " + asker + " asker: 2 s / the prefill itself", AIM_SECONDS / median(prefillNanos), 1);
         }
     }
 
-    private static double median(List<TimedModel.Answer> answers, ToLongFunction<TimedModel.Answer> nanos) {
-        return answers.stream().mapToLong(nanos).sorted().toArray()[answers.size() / 2] / 1e9;
+    /** In seconds. */
+    private static double median(List<Long> nanos) {
+        return nanos.stream().sorted().toList().get(nanos.size() / 2) / 1e9;
     }
 }

@@ -34,6 +34,9 @@ class PrefixPartsTest {
     @Tag("slow")
     @Test
     void bothAskersAreTold() throws IOException {
-        assertEquals(4, run("prefill").path("rows").size());
+        String rows = run("prefill").path("rows").toString();
+        assertTrue(
+                rows.contains("weak asker: first token, prefill") && rows.contains("equal asker: first token, prefill"),
+                rows);
     }
 }

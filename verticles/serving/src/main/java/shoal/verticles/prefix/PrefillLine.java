@@ -69,7 +69,7 @@ final class PrefillLine implements AutoCloseable {
                 onStream(FrameStream::resume);
             }
             if (System.nanoTime() - untilNanos > 0 && heard.isEmpty()) {
-                throw new IOException("it is too slow");
+                throw new IOException("it does not answer in time");
             }
             try {
                 frame = heard.poll(LOOK_NANOS, TimeUnit.NANOSECONDS);

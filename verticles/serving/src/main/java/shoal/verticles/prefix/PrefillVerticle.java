@@ -89,7 +89,7 @@ public final class PrefillVerticle extends VerticleBase {
         private final Semaphore room = new Semaphore(MOST_UNSENT);
         private @Nullable WholeModel offered;
         private @Nullable FrameStream onward;
-        private boolean asked;
+        private @Nullable Future<?> answered;
         private int probes;
         private long idleTimer;
         private volatile boolean closed;
@@ -110,7 +110,18 @@ public final class PrefillVerticle extends VerticleBase {
                     onward.reset();
                 }
             });
-            stream.onFrame(this::hear);
+            stream.onEnd(this::askerHasEnded).onFrame(this::hear);
+        }
+
+        /** A search wants the offer alone. */
+        private void askerHasEnded() {
+            if (answered != null) {
+                answered.onSuccess(_ -> {
+                    if (offered != null) {
+                        stream.end();
+                    }
+                });
+            }
         }
 
         private void hear(Frame frame) {
@@ -120,7 +131,7 @@ public final class PrefillVerticle extends VerticleBase {
             }
             WholeModel model = offered;
             switch (PrefillMessage.of(frame)) {
-                case PrefillMessage.Ask ask when !asked -> ask(ask);
+                case PrefillMessage.Ask ask when answered == null -> ask(ask);
                 case PrefillMessage.AskProbe probe
                 when model != null && probes < MOST_PROBES -> {
                     probes++;
@@ -132,8 +143,7 @@ public final class PrefillVerticle extends VerticleBase {
         }
 
         private void ask(PrefillMessage.Ask ask) {
-            asked = true;
-            offer(ask.model())
+            answered = offer(ask.model())
                     .recover(notHere -> ask.forwarded() ? Future.failedFuture(notHere) : forward(ask.model()))
                     .onFailure(this::refuse);
         }

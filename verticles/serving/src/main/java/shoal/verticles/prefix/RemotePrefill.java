@@ -50,10 +50,11 @@ public final class RemotePrefill implements PromptSource {
      * What became of one prompt.
      *
      * @param tokens how many the other machine has read
+     * @param nanos from sending the tokens until their state was here; 0 unless all of it came
      * @param exact whether their state is the one that this machine would have computed
      * @param words for the user
      */
-    public record Outcome(int tokens, boolean exact, String words) {}
+    public record Outcome(int tokens, long nanos, boolean exact, String words) {}
 
     /**
      * @param peer connects to the reader, or to any process of its swarm
@@ -130,6 +131,7 @@ public final class RemotePrefill implements PromptSource {
             if (!choice.isRemoteCheaper()) {
                 told.accept(new Outcome(
                         0,
+                        0,
                         true,
                         String.format(
                                 Locale.ROOT,
@@ -148,27 +150,30 @@ public final class RemotePrefill implements PromptSource {
                     tokens.length,
                     sent,
                     end -> line.next(PrefillMessage.Block.class, begun + choice.deadlineNanos(end)));
+            long nanos = System.nanoTime() - begun;
             told.accept(new Outcome(
                     tokens.length,
+                    nanos,
                     exact,
                     String.format(
                             Locale.ROOT,
                             "%,d tokens were read by %s in %.1f s, against about %.1f s here.%s",
                             tokens.length,
                             reader,
-                            (System.nanoTime() - begun) / 1e9,
+                            nanos / 1e9,
                             choice.localNanos() / 1e9,
                             exact ? "" : " Its kernels or a cache type differ, so the answer may differ too.")));
         } catch (IOException | MalformedException | IllegalArgumentException failure) {
             int taken = usable(theirs) > Math.max(held, own.length()) ? usable(theirs) : 0;
             told.accept(new Outcome(
                     taken,
+                    0,
                     exact || taken == 0,
                     "The prompt is read here"
                             + (taken == 0 ? "" : " from token " + taken + " on") + ", not on the other machine: "
                             + Bounds.printable(String.valueOf(failure.getMessage()))));
         } catch (CancellationException stopped) {
-            told.accept(new Outcome(0, exact, "The prefill was stopped."));
+            told.accept(new Outcome(0, 0, exact, "The prefill was stopped."));
         }
     }
 

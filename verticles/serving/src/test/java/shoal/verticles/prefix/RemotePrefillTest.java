@@ -175,6 +175,6 @@ class RemotePrefillTest {
     @Test
     void aSilentReaderIsGivenUpAtTheDeadline() {
         RemotePrefill.Outcome outcome = ask(Duration.ofMillis(20), 1, _ -> {});
-        assertTrue(outcome.words().endsWith("it is too slow"), outcome::words);
+        assertTrue(outcome.words().endsWith("it does not answer in time"), outcome::words);
     }
 }
