@@ -164,6 +164,17 @@ class PrefixShelfTest {
         SequenceMemory memory = own(whole.openSequence());
         prefill(whole, Arrays.copyOf(prompt, prompt.length - 1), CacheType.F16, memory);
         assertArrayEquals(logits(whole, prompt), logits(whole, memory, prompt));
+
+        var blocks = new ArrayDeque<Frame>();
+        try (var cut = new PrefillReader(List.of(
+                SharedStage.alone(stage(0, 0, CacheType.F16)),
+                SharedStage.alone(stage(1, layers - 1, CacheType.F16))))) {
+            cut.read(Arrays.copyOf(PROMPT, 70), CacheType.F16, block -> blocks.add(block.toFrame()));
+        }
+        SequenceMemory joined = own(whole.openSequence());
+        PrefillReceiver.receive(
+                joined, 70, CacheType.F16, _ -> (PrefillMessage.Block) PrefillMessage.of(blocks.remove()));
+        assertArrayEquals(logits(whole, PROMPT), logits(whole, joined, PROMPT));
     }
 
     static Stream<String> otherFamilies() {
