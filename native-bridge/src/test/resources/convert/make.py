@@ -256,6 +256,8 @@ def checkpoints():
             rope_parameters=yarn | dict(rope_type="yarn", rope_theta=1e6, attention_factor=1.3, beta_fast=16.0),
         ),
     )
+    factors = dict(attention_multiplier=0.1, embedding_multiplier=3.0, residual_multiplier=0.5, logits_scaling=2.0)
+    yield "granitemoe", "BF16", config("granitemoe", "GraniteMoe", num_local_experts=4, **factors)
     yield (
         "gemma3",
         "F16",
