@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.Semaphore;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,6 +92,7 @@ final class SlowExpertsTest {
                     Architectures.open(new PagedModel(file, caches.getLast()), layers, StageSettings.of(kernels))));
         }
         StageLoop loop = keep(new StageLoop(Tokenizers.of(file.header()), stages, ActivationType.F32, 1000, 0));
+        loop.recoveries = 0; // Being set aside is no failure.
         for (int i = 0; i < CUT.size(); i++) {
             loop.stages[i].paged(caches.get(i), 0).paging().setUnderstood(true);
         }
@@ -148,11 +150,22 @@ final class SlowExpertsTest {
         StageLoop loop = withTheExpertsOfOneAnswer();
         lost = true;
         loop.mayFail = true;
+        LongStream.of(3, 4, 5, 6).forEach(session -> loop.submit(session, prompt(1, 4), Sampling.GREEDY));
+        while (loop.said.get(6L).isEmpty()) {
+            loop.step();
+        }
         loop.submit(2, prompt(2, 8), Sampling.GREEDY);
-        loop.submit(3, prompt(1, 4), Sampling.GREEDY);
-        finish(loop, 3);
+        finish(loop, 6);
         assertTrue(loop.ended.get(2L).matches("layers 0-1: nobody has expert \\d+ of layer ."), loop.ended::toString);
-        assertEquals(alone(prompt(1, 4)), loop.said.get(3L));
+        LongStream.of(3, 4, 5, 6).forEach(session -> assertEquals(alone(prompt(1, 4)), loop.said.get(session)));
+    }
+
+    @Test
+    void aPromptsLaterPartsFollowTheOneThatWasSetAside() throws Exception {
+        StageLoop loop = paged(0.1);
+        loop.submit(1, prompt(1, 450), Sampling.GREEDY);
+        finish(loop, 1);
+        assertEquals(alone(prompt(1, 450)), loop.said.get(1L));
     }
 
     /** A token's experts do not even fit, and the prompts go in several parts. */

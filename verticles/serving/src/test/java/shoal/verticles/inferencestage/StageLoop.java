@@ -49,6 +49,7 @@ final class StageLoop implements AutoCloseable {
     private final Tokenizer tokenizer;
     int failures;
     boolean mayFail;
+    int recoveries = 10;
     private boolean transcribes;
     private final ArrayDeque<StagePaging.Deferral> deferrals = new ArrayDeque<>();
     private final List<Stage> layers;
@@ -171,7 +172,7 @@ final class StageLoop implements AutoCloseable {
                 TOKENS,
                 tokenizer.endOfGeneration(),
                 sampling,
-                10,
+                recoveries,
                 "user",
                 scored);
         inputs.add(transcribes ? new Input.SubmitTranscribed(request) : new Input.Submit(request));
