@@ -97,14 +97,17 @@ final class Liar {
     private void tamper(Lie now, StageBatch batch) {
         int position = batch.slices().getFirst().firstPosition();
         MemorySegment output = batch.output();
-        if (output.byteSize() == 0 || now == Lie.NOW_AND_THEN && position % NOW_AND_THEN != NOW_AND_THEN - 1) {
+        boolean hasLogits = output.byteSize() == (long) Float.BYTES * vocabulary * batch.logitRows().length;
+        if (output.byteSize() == 0
+                || !hasLogits && (now == Lie.WRONG_TOKEN || now == Lie.ONE_LOGIT_BIT)
+                || now == Lie.NOW_AND_THEN && position % NOW_AND_THEN != NOW_AND_THEN - 1) {
             return;
         }
         if (firstLie < 0) {
             firstLie = position;
         }
         switch (now) {
-            case ONE_BIT, NOW_AND_THEN, AS_AUDITOR ->
+            case ONE_BIT, ONE_LOGIT_BIT, NOW_AND_THEN, AS_AUDITOR ->
                 output.set(ValueLayout.JAVA_BYTE, 0, (byte) (output.get(ValueLayout.JAVA_BYTE, 0) ^ 1));
             case WRONG_TOKEN -> output.setAtIndex(ValueLayout.JAVA_FLOAT_UNALIGNED, vocabulary / 2, 1000f);
             case SKIPPED_LAYER, OTHER_WEIGHTS -> {}

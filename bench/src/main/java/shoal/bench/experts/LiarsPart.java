@@ -77,7 +77,8 @@ final class LiarsPart implements Part {
             report.fail("an honest node was accused before " + what);
         }
         List<Frame.StageEntry> stages = honest.stages();
-        NodeId chosen = (lie == Lie.WRONG_TOKEN ? stages.getLast() : stages.getFirst()).node();
+        NodeId chosen =
+                (lie == Lie.WRONG_TOKEN || lie == Lie.ONE_LOGIT_BIT ? stages.getLast() : stages.getFirst()).node();
         // It is not known who will be drawn to audit, so all but the first stage's node are ready to lie.
         Set<NodeId> lying = lie != Lie.AS_AUDITOR
                 ? Set.of(chosen)

@@ -20,15 +20,32 @@ import shoal.codec.wire.SamplingState;
  * @param input the {@link HashChain} of the rows that came in, as they travelled
  * @param choice null unless the layers are the last ones
  * @param output the chain of the rows that went on; for the last layers, of the tokens at the positions {@code choice.first..length}
- */
+ * @param logits the chain of the hashes of the logits that these tokens were chosen by, so that an error shows though it changed no token; empty for other layers */
 public record Claim(
         StageSetup setup,
         int length,
         Hash256 input,
         @Nullable Choice choice,
-        Hash256 output) {
+        Hash256 output,
+        Hash256 logits) {
     public Claim {
         requireRange("positions of a claim", length, 1, Frame.Activation.MAX_POSITION);
+    }
+
+    /** The claim of layers that choose no tokens. */
+    public Claim(StageSetup setup, int length, Hash256 input, Hash256 output) {
+        this(setup, length, input, null, output, HashChain.EMPTY);
+    }
+
+    /** A claim without a result yet, to compare others with by {@link #isAbout}. */
+    public static Claim about(StageSetup setup, int length, Hash256 input, @Nullable Choosing choosing) {
+        return new Claim(
+                setup, length, input, choosing == null ? null : choosing.summary(), HashChain.EMPTY, HashChain.EMPTY);
+    }
+
+    /** One hash for all that it says was computed. */
+    public Hash256 result() {
+        return Hash256.sha256(output.toBytes(), logits.toBytes());
     }
 
     /** @param hash of the whole {@link Choosing} */
@@ -38,7 +55,7 @@ public record Claim(
         }
     }
 
-    /** Whether both speak of the same computation, so that their outputs must be equal. */
+    /** Whether both speak of the same computation, so that their results must be equal. */
     public boolean isAbout(Claim other) {
         return setup.equals(other.setup)
                 && length == other.length
@@ -59,7 +76,7 @@ public record Claim(
             Fields.putState(out, choice.state());
             out.putHash(choice.hash());
         }
-        return out.putHash(output);
+        return out.putHash(output).putHash(logits);
     }
 
     static Claim read(ByteCursor in) {
@@ -71,6 +88,7 @@ public record Claim(
                         ? null
                         : new Choice(
                                 in.readInt("first chosen position"), Fields.readState(in), in.readHash("choosing")),
-                in.readHash("output"));
+                in.readHash("output"),
+                in.readHash("logits"));
     }
 }

@@ -16,8 +16,10 @@ import shoal.codec.wire.SamplingState;
 public final class Transcript {
     private final List<Hash256> inputs = new ArrayList<>();
     private final List<Hash256> outputs = new ArrayList<>();
-    private final List<Frame.SampledToken> chosen = new ArrayList<>();
+    private final List<Chosen> chosen = new ArrayList<>();
     private Claim.@Nullable Choice choice;
+
+    private record Chosen(int token, Hash256 logits, SamplingState state) {}
 
     /** Positions whose input is known. */
     public int length() {
@@ -56,10 +58,11 @@ public final class Transcript {
     }
 
     /**
+     * @param logits the hash of those that it was chosen by
      * @param before the state with which it was chosen
      * @param choosing how tokens are chosen from this one on; asked only if it does not continue the earlier ones
      */
-    public void chose(Frame.SampledToken token, SamplingState before, Supplier<Choosing> choosing) {
+    public void chose(Frame.SampledToken token, Hash256 logits, SamplingState before, Supplier<Choosing> choosing) {
         int index = choice == null ? -1 : token.position() - choice.first();
         if (index <= 0
                 || index > chosen.size()
@@ -71,9 +74,10 @@ public final class Transcript {
             choice = begun;
             index = 0;
         }
-        if (index == chosen.size() || chosen.get(index).token() != token.token()) {
+        var now = new Chosen(token.token(), logits, token.state());
+        if (index == chosen.size() || !chosen.get(index).equals(now)) {
             cut(chosen, index);
-            chosen.add(new Frame.SampledToken(0, token.position(), token.token(), 0, List.of(), token.state()));
+            chosen.add(now);
         }
     }
 
@@ -84,15 +88,19 @@ public final class Transcript {
         }
         Hash256 input = inputs.get(length - 1);
         if (choice == null) {
-            return length > outputs.size() ? null : new Claim(setup, length, input, null, outputs.get(length - 1));
+            return length > outputs.size() ? null : new Claim(setup, length, input, outputs.get(length - 1));
         }
         int count = length + 1 - choice.first();
         if (count < 1 || count > chosen.size()) {
             return null;
         }
-        List<Integer> tokens =
-                chosen.stream().limit(count).map(Frame.SampledToken::token).toList();
-        return new Claim(setup, length, input, choice, HashChain.ofTokens(tokens));
+        Hash256 logits = HashChain.EMPTY;
+        var tokens = new ArrayList<Integer>();
+        for (Chosen each : chosen.subList(0, count)) {
+            tokens.add(each.token());
+            logits = HashChain.next(logits, ByteBuffer.wrap(each.logits().toBytes()));
+        }
+        return new Claim(setup, length, input, choice, HashChain.ofTokens(tokens), logits);
     }
 
     private static boolean put(List<Hash256> chain, int position, ByteBuffer row) {

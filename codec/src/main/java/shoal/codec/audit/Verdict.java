@@ -10,7 +10,7 @@ import shoal.codec.wire.Frame;
 /**
  * A coordinator has recomputed a signed claim and found it false. It holds only hashes, so everybody may see it.
  *
- * @param right the output that the coordinator computed
+ * @param right the {@link Claim#result} that the coordinator computed
  * @param evidence where the {@link Evidence} lies on the judge's machine
  */
 public record Verdict(SignedClaim lie, Hash256 right, NodeId judge, long epochSeconds, String evidence) {
@@ -28,7 +28,7 @@ public record Verdict(SignedClaim lie, Hash256 right, NodeId judge, long epochSe
     /** What the node did, to follow its name. */
     public String charge() {
         Claim claim = lie.claim();
-        return "signed the result " + claim.output().toShortHex() + " for layers "
+        return "signed the result " + claim.result().toShortHex() + " for layers "
                 + claim.setup().layers() + " at positions 0-" + (claim.length() - 1) + ", and the right one is "
                 + right.toShortHex();
     }

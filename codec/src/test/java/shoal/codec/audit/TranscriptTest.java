@@ -53,7 +53,6 @@ class TranscriptTest {
                             SETUP,
                             length,
                             HashChain.ofTokens(rows.subList(0, length)),
-                            null,
                             HashChain.ofTokens(sums(rows).subList(0, length)));
                     assertEquals(expected, transcript.claim(SETUP, length), "seed " + seed);
                 }
@@ -82,6 +81,7 @@ class TranscriptTest {
     private static void choose(Transcript transcript, int position, SamplingState before) {
         transcript.chose(
                 new Frame.SampledToken(1, position, 10 + position, 0, List.of(), SamplingState.START),
+                Hash256.ZERO,
                 before,
                 () -> new Choosing(Sampling.GREEDY, 1, position, before, List.of()));
     }

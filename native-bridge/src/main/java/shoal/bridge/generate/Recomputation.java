@@ -44,6 +44,7 @@ public final class Recomputation implements AutoCloseable {
     private int length;
     private Hash256 input = HashChain.EMPTY;
     private Hash256 output = HashChain.EMPTY;
+    private Hash256 logitsChain = HashChain.EMPTY;
 
     private static final class Chooser {
         final Claim.Choice choice;
@@ -119,7 +120,7 @@ public final class Recomputation implements AutoCloseable {
 
     /** What a correct stage signs for the rows so far. */
     public Claim claim() {
-        return new Claim(setup, length, input, chooser == null ? null : chooser.choice, output);
+        return new Claim(setup, length, input, chooser == null ? null : chooser.choice, output, logitsChain);
     }
 
     /**
@@ -180,7 +181,12 @@ public final class Recomputation implements AutoCloseable {
         var tokens = new ArrayList<Integer>();
         float[] logits = new float[stage.outputWidth()];
         for (int row = 0; row < count; row++) {
-            MemorySegment.copy(allLogits, FLOAT, (long) Float.BYTES * row * logits.length, logits, 0, logits.length);
+            long rowBytes = (long) Float.BYTES * logits.length;
+            MemorySegment values = allLogits.asSlice(row * rowBytes, rowBytes);
+            logitsChain = HashChain.next(
+                    logitsChain,
+                    ByteBuffer.wrap(Hash256.sha256(values.asByteBuffer()).toBytes()));
+            MemorySegment.copy(values, FLOAT, 0, logits, 0, logits.length);
             tokens.add(by.choose(logits, length - count + 1 + row));
         }
         return HashChain.rows(tokens);

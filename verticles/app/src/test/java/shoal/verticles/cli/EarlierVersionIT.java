@@ -8,8 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node of protocol {@code shoal/1} beside today's. Its jar is built once from the history, into {@code .shoal/}. */
 @Tag("slow")
@@ -19,8 +20,10 @@ final class EarlierVersionIT {
     @TempDir
     private Path directory;
 
-    @Test
-    void itsNodeComputesBetweenTodaysNodes() throws Exception {
+    /** It signs nothing and cannot audit, and audits must neither accuse it nor wait for it. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void itsNodeComputesBetweenTodaysNodes(boolean audits) throws Exception {
         Path checkout = build();
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
         try (var program = new Program(directory)) {
@@ -35,7 +38,9 @@ final class EarlierVersionIT {
                     "--set",
                     secret,
                     "--set",
-                    "coordinator.nodes=3");
+                    "coordinator.nodes=3",
+                    "--set",
+                    "audit.hold=" + audits);
             String code = JoinIT.code(up.awaitLine("sh1-"));
             String bootstrap = up.awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1");
             program.start("member", "join", code, "--port", "0", "--listen-addr", "127.0.0.1", "--set", secret);
@@ -73,6 +78,8 @@ final class EarlierVersionIT {
                 api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 3
                         && Streams.state(swarm, id).equals("serving"));
                 assertEquals(List.of(alone), api.begin(1).texts());
+                api.awaitSwarm(swarm -> swarm.at("/audits/liars").isEmpty()
+                        && swarm.at("/audits/confirmed").asInt() > 0 == audits);
             }
         }
     }

@@ -288,7 +288,7 @@ class AuditedSwarmTest {
             swarm.stop("coordinator");
             swarm.start(Role.COORDINATOR, "coordinator", "coordinator.nodes=2", HOLD);
             swarm.log.awaitLine("ready: .*");
-            String liar = stages(swarm).getFirst();
+            String liar = stages(swarm).getLast(); // One bit of its logits changes no token.
             lies.put(liar, AuditedSwarmTest::flipOneBit);
             swarm.assertAnswers(40, WARM, () -> {});
             onlyVerdict(swarm, liar);

@@ -22,9 +22,7 @@ import shoal.bridge.model.Presence;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.audit.AuditMessage;
-import shoal.codec.audit.Choosing;
 import shoal.codec.audit.Claim;
-import shoal.codec.audit.HashChain;
 import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Bounds;
@@ -182,13 +180,7 @@ final class Auditor {
     }
 
     private Recomputation take(AuditMessage.Recompute wish) {
-        Choosing choosing = wish.choosing();
-        var wanted = new Claim(
-                wish.setup(),
-                wish.first(),
-                wish.before(),
-                choosing == null ? null : choosing.summary(),
-                HashChain.EMPTY);
+        Claim wanted = Claim.about(wish.setup(), wish.first(), wish.before(), wish.choosing());
         for (int i = 0; i < sequences.size(); i++) {
             if (sequences.get(i).claim().isAbout(wanted)) {
                 return sequences.remove(i);

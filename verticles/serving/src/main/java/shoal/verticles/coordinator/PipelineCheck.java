@@ -186,7 +186,11 @@ final class PipelineCheck {
                         chooses ? HashChain.ofTokens(tokens.subList(answer.start(), tokens.size())) : claim.output();
                 running.add(audit.recompute(claim, chooses ? answer.from(answer.start()) : null)
                         .onSuccess(second -> {
-                            if (second.claim().output().equals(expected)) {
+                            // A last stage that took over has signed for fewer tokens than the auditor, so its logits
+                            // cannot be compared.
+                            if (second.claim().output().equals(expected)
+                                    && (!second.claim().isAbout(claim)
+                                            || second.claim().equals(claim))) {
                                 audit.confirmed(second);
                                 audits.confirmed(entry);
                             } else {

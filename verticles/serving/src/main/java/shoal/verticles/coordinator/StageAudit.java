@@ -128,11 +128,11 @@ final class StageAudit {
         Claim claim = signed.claim();
         var input = new ArrayList<ByteBuffer>();
         return advance(new Progress(null), claim, choosing, input::add)
-                .compose(own -> own.claim().output().equals(claim.output())
+                .compose(own -> own.claim().result().equals(claim.result())
                         ? Future.succeededFuture(false)
                         : audits.convict(
                                         new Evidence(model.name(), signed, choosing, input),
-                                        own.claim().output())
+                                        own.claim().result())
                                 .transform(_ -> Future.succeededFuture(true)));
     }
 
@@ -163,12 +163,8 @@ final class StageAudit {
         Hash256 before = reached == null ? HashChain.EMPTY : reached.claim().input();
         return rows(first, count, rowBytes).compose(rows -> {
             input.accept(rows);
-            var wanted = new Claim(
-                    claim.setup(),
-                    first + count,
-                    HashChain.extend(before, rows, rowBytes),
-                    choosing == null ? null : choosing.summary(),
-                    HashChain.EMPTY);
+            Claim wanted =
+                    Claim.about(claim.setup(), first + count, HashChain.extend(before, rows, rowBytes), choosing);
             var wish = new AuditMessage.Recompute(
                     claim.setup(),
                     model.fileName(hop.shard()),

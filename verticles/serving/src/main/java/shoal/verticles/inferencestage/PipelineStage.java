@@ -503,7 +503,7 @@ final class PipelineStage implements AutoCloseable {
                         token = sampling.sample(slice.session(), logits, position + i);
                     }
                     tokens.add(token);
-                    witness.chose(token, sampling);
+                    witness.chose(token, sampling, output, at + i * rowBytes, rowBytes);
                     if (!slice.goesOnAfter(i, token.token())) {
                         break;
                     }

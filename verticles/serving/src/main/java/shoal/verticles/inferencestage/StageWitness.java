@@ -1,5 +1,6 @@
 package shoal.verticles.inferencestage;
 
+import java.lang.foreign.MemorySegment;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
@@ -168,11 +169,15 @@ final class StageWitness {
         }
     }
 
-    /** Call it right after the token was sampled. */
-    void chose(Frame.SampledToken token, StageSampling sampling) {
+    /** Call it right after the token was sampled, with the place of its logits in the stage's output. */
+    void chose(Frame.SampledToken token, StageSampling sampling, MemorySegment output, long at, long bytes) {
         Entry entry = on ? entries.get(token.session()) : null;
         if (entry != null && sampling.isGenerated(token.position())) {
-            entry.transcript.chose(token, sampling.before(token.position()), () -> sampling.choosing(token.position()));
+            entry.transcript.chose(
+                    token,
+                    Hash256.sha256(output.asSlice(at, bytes).asByteBuffer()),
+                    sampling.before(token.position()),
+                    () -> sampling.choosing(token.position()));
         }
     }
 

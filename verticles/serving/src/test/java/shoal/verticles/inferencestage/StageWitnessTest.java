@@ -132,11 +132,11 @@ class StageWitnessTest {
                 try (Stage stage = Recomputation.open(file, setup, kernels);
                         var sequence = new Recomputation(stage, setup, choosing, () -> Tokenizers.of(file.header()))) {
                     sequence.add(HashChain.rows(tokens));
-                    hashes.append(' ').append(sequence.claim().output().toShortHex());
+                    hashes.append(' ').append(sequence.claim().result().toShortHex());
                 }
             }
             assertEquals(
-                    "lanes-16, constants scaled first, powers of two for 256 a5adf226 833ae30e", hashes.toString());
+                    "lanes-16, constants scaled first, powers of two for 256 fa1e3e86 cef282ee", hashes.toString());
         }
     }
 

@@ -100,7 +100,7 @@ final class ProofFile {
         Claim claim = evidence.claim().claim();
         String node = "node " + evidence.claim().node().toShortHex();
         lines.add("✓ Node " + evidence.claim().node() + " signed the result "
-                + claim.output().toShortHex() + " for layers "
+                + claim.result().toShortHex() + " for layers "
                 + claim.setup().layers() + " of " + evidence.model() + ", and for the " + claim.length()
                 + " positions of input in this file.");
         if (model == null) {
@@ -108,7 +108,7 @@ final class ProofFile {
             return;
         }
         Hash256 right = model.recompute(evidence);
-        if (right.equals(claim.output())) {
+        if (right.equals(claim.result())) {
             throw new MalformedException(
                     "the result that " + node + " signed is right, so this is no evidence against it");
         }

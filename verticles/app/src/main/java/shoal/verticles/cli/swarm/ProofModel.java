@@ -49,7 +49,7 @@ final class ProofModel implements AutoCloseable {
                 .kernels();
     }
 
-    /** The output that the evidence's node should have signed. */
+    /** The result that the evidence's node should have signed. */
     Hash256 recompute(Evidence evidence) throws IOException {
         StageSetup setup = evidence.claim().claim().setup();
         // A shard is known to be a part of the whole model only by the coordinator's word, which evidence must not
@@ -67,7 +67,7 @@ final class ProofModel implements AutoCloseable {
             if (!sequence.claim().isAbout(evidence.claim().claim())) {
                 throw new MalformedException("its input does not fit these layers");
             }
-            return sequence.claim().output();
+            return sequence.claim().result();
         }
     }
 
