@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
@@ -35,7 +34,7 @@ public final class AuditVerticle extends VerticleBase {
     private final Profile profile;
     private final ShardStore store;
     private final UnaryOperator<Kernels> aroundKernels;
-    private Set<NodeId> logged = Set.of();
+    private Set<Verdict> logged = Set.of();
     private Auditor auditor;
 
     /** @param aroundKernels lets a test stand between the auditor and its kernels */
@@ -82,7 +81,9 @@ public final class AuditVerticle extends VerticleBase {
                 bus.ask(Addresses.WITNESS, new Local.AskWitness(from.id(), question));
             case AuditMessage.Recompute wish -> {
                 requireCoordinator(from);
-                yield auditor.recompute(wish, profile.torrent().enabled()).map(AuditMessage.Claimed::new);
+                boolean mayFetch =
+                        profile.torrent().enabled() && profile.compute().holdExperts() == null;
+                yield auditor.recompute(wish, mayFetch).map(AuditMessage.Claimed::new);
             }
             case AuditMessage.Verdicts(List<Verdict> verdicts) -> {
                 requireCoordinator(from);
@@ -102,7 +103,7 @@ public final class AuditVerticle extends VerticleBase {
 
     private void heard(NodeId judge, List<Verdict> verdicts) {
         for (Verdict verdict : verdicts) {
-            if (!logged.contains(verdict.node())) {
+            if (!logged.contains(verdict)) {
                 LOG.warn(
                         "coordinator {} has barred {} {}: it {}",
                         judge.toShortHex(),
@@ -112,7 +113,7 @@ public final class AuditVerticle extends VerticleBase {
             }
         }
         if (!verdicts.isEmpty()) {
-            logged = verdicts.stream().map(Verdict::node).collect(Collectors.toSet());
+            logged = Set.copyOf(verdicts);
         }
         bus.tell(Addresses.VERDICTS, new Local.VerdictsHeard(judge, verdicts));
     }

@@ -108,7 +108,8 @@ final class Auditor {
                                         new Local.Part.Layers(setup.layers()),
                                         wish.fileSize(),
                                         null))
-                        : Future.failedFuture("it lacks layers " + setup.layers() + ", and torrent.enabled is off"))
+                        : Future.failedFuture(
+                                "it lacks layers " + setup.layers() + ", and its profile lets it fetch none"))
                 .map(Local.FileFetched::path);
     }
 
