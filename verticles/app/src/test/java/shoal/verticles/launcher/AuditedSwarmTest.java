@@ -104,6 +104,9 @@ class AuditedSwarmTest {
 
             Path receipt = receipt(swarm, new Frame.Generate("Once upon a time", 30, WARM, List.of(".")));
             verify(receipt, "--model", SmallSwarm.MODEL.toString());
+            verify(Files.writeString(
+                    directory.resolve("floats.json"),
+                    Files.readString(receipt).replaceAll("([\\[,]\\d+)(?=[,\\]])", "$1.0")));
             assertFalse(Files.readString(receipt).contains(swarm.id(liar).toHex()));
             assertFalse(Files.readString(receipt).contains("\"audit\":null"));
             assertRefused(

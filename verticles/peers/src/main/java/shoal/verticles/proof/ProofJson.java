@@ -108,7 +108,7 @@ public final class ProofJson {
         ObjectNode fields = JSON.createObjectNode().setAll((ObjectNode) value);
         fields.remove(KIND);
         try {
-            T record = JSON.treeToValue(fields, type);
+            T record = JSON.treeToValue(withWholeNumbers(fields), type);
             requireWhole(record, "");
             return record;
         } catch (JacksonException wrong) {
@@ -123,6 +123,26 @@ public final class ProofJson {
             };
             throw new MalformedException((place.isEmpty() ? "it" : "its field " + place) + " " + why, wrong);
         }
+    }
+
+    /** Some languages know only one kind of number, and write a token as 7.0. */
+    private static JsonNode withWholeNumbers(JsonNode value) {
+        if (value.isFloatingPointNumber()) {
+            int whole = (int) value.doubleValue();
+            return Double.compare(whole, value.doubleValue()) == 0
+                    ? JSON.getNodeFactory().numberNode(whole)
+                    : value;
+        }
+        if (value.isArray()) {
+            return JSON.createArrayNode()
+                    .addAll(value.valueStream().map(ProofJson::withWholeNumbers).toList());
+        }
+        if (value.isObject()) {
+            ObjectNode copy = JSON.createObjectNode();
+            value.forEachEntry((key, field) -> copy.set(key, withWholeNumbers(field)));
+            return copy;
+        }
+        return value;
     }
 
     /** Jackson fills a missing field with null, which only some of the records' components allow. */
