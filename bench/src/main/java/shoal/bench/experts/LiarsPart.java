@@ -76,7 +76,9 @@ final class LiarsPart implements Part {
         if (!swarm.state().audits().liars().isEmpty()) {
             report.fail("an honest node was accused before " + what);
         }
-        List<Frame.StageEntry> stages = honest.stages();
+        // Layers move back to a node that was let in again, which is over by now.
+        List<Frame.StageEntry> stages =
+                swarm.generate(new Frame.Generate(PROMPT, 1, Sampling.GREEDY)).stages();
         NodeId chosen =
                 (lie == Lie.WRONG_TOKEN || lie == Lie.ONE_LOGIT_BIT ? stages.getLast() : stages.getFirst()).node();
         // It is not known who will be drawn to audit, so all but the first stage's node are ready to lie.

@@ -182,7 +182,8 @@ final class Auditor {
 
     private Recomputation take(AuditMessage.Recompute wish) {
         Claim wanted = Claim.about(wish.setup(), wish.first(), wish.before(), wish.choosing());
-        for (int i = 0; i < sequences.size(); i++) {
+        // The newest comes first: an older one of the same input may stem from a fault that has passed.
+        for (int i = sequences.size() - 1; i >= 0; i--) {
             if (sequences.get(i).claim().isAbout(wanted)) {
                 return sequences.remove(i);
             }
