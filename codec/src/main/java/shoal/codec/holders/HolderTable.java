@@ -26,6 +26,9 @@ public final class HolderTable {
     private static final long DISTRUST_NANOS = Duration.ofMinutes(10).toNanos();
     private static final int MOST_GONE = 64;
 
+    /** Each expert that a peer is sending makes it so much dearer, so that equal holders share the work. */
+    private static final double QUEUEING = 0.5;
+
     private final Map<NodeId, Holder> holders = new LinkedHashMap<>();
     private final Measured ownDisk = new Measured();
 
@@ -45,6 +48,7 @@ public final class HolderTable {
         boolean computes;
         long roundTripNanos;
         long heardNanos;
+        int underWay;
         boolean silent;
         boolean gone;
 
@@ -131,13 +135,20 @@ public final class HolderTable {
                 double guess = (double) holder.roundTripNanos / wanted.bytes() + (inMemory ? MEMORY_GUESS : DISK_GUESS);
                 offers.add(new Offer(
                         new Source(inMemory ? Source.Tier.PEER_MEMORY : Source.Tier.PEER_DISK, peer),
-                        Math.round(
-                                (inMemory ? holder.fromMemory : holder.fromDisk).or(guess, nowNanos) * wanted.bytes()),
+                        Math.round((inMemory ? holder.fromMemory : holder.fromDisk).or(guess, nowNanos)
+                                * wanted.bytes()
+                                * (1 + QUEUEING * holder.underWay)),
                         holder.isSuspect(nowNanos)));
             }
         });
         offers.sort(Comparator.comparing(Offer::isSuspect).thenComparingLong(Offer::nanos));
         return offers;
+    }
+
+    /** @param change 1 when a peer is asked for an expert, and -1 when that is over */
+    public synchronized void underWay(NodeId peer, int change) {
+        Holder holder = holder(peer);
+        holder.underWay = Math.max(0, holder.underWay + change);
     }
 
     public synchronized void moved(Source source, long bytes, long nanos, long nowNanos) {

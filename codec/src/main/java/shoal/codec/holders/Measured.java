@@ -8,16 +8,25 @@ final class Measured {
     private static final long LEAST_FRESH_NANOS = 5_000_000_000L;
     private static final double WEIGHT = 0.2;
 
-    private double mean = Double.NaN;
+    /** The first reads of a source meet cold code and a new connection, so the best of these counts. */
+    private static final int FIRST_SAMPLES = 4;
+
+    private double mean = Double.POSITIVE_INFINITY;
+    private int samples;
     private long freshUntilNanos;
 
     double or(double guess, long nowNanos) {
-        return Double.isNaN(mean) ? guess : nowNanos - freshUntilNanos > 0 ? Math.min(mean, guess) : mean;
+        return samples < FIRST_SAMPLES || nowNanos - freshUntilNanos > 0 ? Math.min(mean, guess) : mean;
     }
 
     /** @param tookNanos how long the measurement took */
     void add(double value, long tookNanos, long nowNanos) {
-        mean = Double.isNaN(mean) || nowNanos - freshUntilNanos > 0 ? value : mean + WEIGHT * (value - mean);
+        if (samples < FIRST_SAMPLES) {
+            samples++;
+            mean = Math.min(mean, value);
+        } else {
+            mean = nowNanos - freshUntilNanos > 0 ? value : mean + WEIGHT * (value - mean);
+        }
         freshUntilNanos = nowNanos + Math.max(LEAST_FRESH_NANOS, STALE_AFTER_COSTS * tookNanos);
     }
 }

@@ -56,7 +56,9 @@ class HolderTableTest {
 
     @Test
     void anExpertInSteadyUseIsMovedAndARareOneIsComputedWhereItLives() {
-        table.offers(WANTED, now).forEach(offer -> table.moved(offer.source(), BYTES, 10 * MILLI, now));
+        for (int read = 0; read < 4; read++) {
+            table.offers(WANTED, now).forEach(offer -> table.moved(offer.source(), BYTES, 10 * MILLI, now));
+        }
         for (int use = 0; use < 100; use++) {
             assertTrue(table.pays(WANTED, table.computer(WANTED, 1, now), now));
             table.computed(A, 0, 1, MILLI, 2, now);

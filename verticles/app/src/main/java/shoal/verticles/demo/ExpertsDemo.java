@@ -28,15 +28,12 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.MissingNode;
 
 /**
- * One node runs a mixture with a quarter of its experts in memory and a quarter on its disk, while three others and the rendezvous hold
+ * One node runs a mixture with half of its experts in memory and a quarter on its disk, while three others and the rendezvous hold
  * the rest. A holder is killed on the way, and the text is compared with that of one process that has all experts.
  */
 public final class ExpertsDemo {
     private static final String BUNDLED = "stories-moe-q4_0.gguf";
     private static final long READY_SECONDS = 600;
-
-    /** Holders send the whole model in so many seconds, as over a network; on loopback a small model would be over in a blink. */
-    private static final int UPLOAD_SECONDS = 3;
 
     private final Options options;
     private final Demo.Tools tools;
@@ -74,10 +71,10 @@ public final class ExpertsDemo {
     private int play() throws IOException, InterruptedException {
         Path model = options.model() == null ? swarm.bundled(BUNDLED) : options.model();
         ExpertRegistry experts = expertsOf(model);
-        long limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() / 4);
+        long limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() / 2);
         screen.line(String.format(
                 Locale.ROOT,
-                "Shoal: %s, %d layers of %d experts, %s in all; the runner has %s for them",
+                "Shoal: %s, %d layers of %d experts%nThey take %s, and the runner has memory for %s",
                 model.getFileName(),
                 experts.layers().size(),
                 experts.expertsPerLayer(),
@@ -122,7 +119,8 @@ public final class ExpertsDemo {
     private Child startAll(Path model, ExpertRegistry experts, long limit) throws IOException, InterruptedException {
         Path seeds = Files.createDirectories(swarm.folder().resolve("rendezvous/seed"));
         MagnetSeeder.link(model, seeds, "--experts");
-        String rate = "upload.bytesPerSecond=" + Math.max(1 << 20, experts.totalBytes() / UPLOAD_SECONDS);
+        // Over unbounded loopback a small model would be done in a blink.
+        String rate = "upload.bytesPerSecond=" + Math.max(1 << 20, experts.totalBytes());
         Child rendezvous =
                 swarm.start("rendezvous", "rendezvous", (_, _) -> {}, "--seed-dir", seeds.toString(), "--set", rate);
         String bootstrap = DemoSwarm.endpoint(swarm.awaitReady(rendezvous)).toString();
@@ -190,7 +188,7 @@ public final class ExpertsDemo {
                     child.name() + " holds " + holder.share(),
                     Math.min(here, holder.experts()),
                     holder.experts(),
-                    "of its experts in memory");
+                    "in memory");
             if (here >= holder.experts()) {
                 holder.filled().complete(true);
             }
@@ -277,7 +275,7 @@ public final class ExpertsDemo {
         screen.line(text + "\n");
         screen.line(String.format(
                 Locale.ROOT,
-                "%d tokens, %.1f a second; identical to one process with all experts in memory: %s",
+                "%d tokens, %.1f a second; identical to full residency: %s",
                 answer.tokens().size(),
                 answer.tokensPerSecond(),
                 identical ? "yes" : "NO"));

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -35,11 +36,18 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.StoredFile;
 
 /** Experts between the nodes of a real swarm. Every answer is compared with that of one process that has all experts. */
@@ -123,6 +131,39 @@ class HoldersTest {
         }
     }
 
+    private void assertStrangersGetNoComputing() throws IOException {
+        var settings = new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL);
+        QuicEndpoint stranger = QuicEndpoint.open(swarm.running("a").peers().vertx(), Identity.create(), settings)
+                .await();
+        try {
+            PeerConnection holder = stranger.connect(swarm.address("a")).await();
+            Metainfo file = fileOf("a").metainfo();
+            var refusal = new CompletableFuture<ErrorCode>();
+            holder.open(StreamKind.EXPERTS)
+                    .onSuccess(stream -> stream.onFrame(frame -> {
+                                if (frame instanceof Frame.Refused refused) {
+                                    refusal.complete(refused.code());
+                                } else {
+                                    stream.send(new Frame.RunExpert(1, 0, 0, ByteBuffer.allocate(1024)));
+                                }
+                            })
+                            .send(new Frame.FollowExperts(file.piecesRoot(), file.pieceLength())));
+            assertEquals(
+                    ErrorCode.NOT_ALLOWED,
+                    refusal.orTimeout(30, TimeUnit.SECONDS).join());
+            var outside = new Frame.RequestExpert(file.piecesRoot(), 0, 8);
+            assertEquals(
+                    ErrorCode.NOT_FOUND,
+                    assertThrows(
+                                    PeerRefusedException.class,
+                                    () -> holder.ask(StreamKind.EXPERTS, outside, Duration.ofSeconds(30))
+                                            .await())
+                            .code());
+        } finally {
+            stranger.close().await();
+        }
+    }
+
     @Test
     void answersGoOnWhileHoldersGoAndFailOnlyWhileNobodyHasAnExpert() throws Exception {
         node("runner", SMALL_CACHE, MOVES, "compute.holdExperts=none");
@@ -142,6 +183,7 @@ class HoldersTest {
         NodeId b = swarm.id("b");
         await("runner", told -> told.byHolder().containsKey(b) && told.counts().containsKey("peer_memory"));
 
+        assertStrangersGetNoComputing();
         swarm.end("b");
         String why =
                 assertThrows(PeerRefusedException.class, this::assertAnswers).getMessage();

@@ -178,6 +178,7 @@ public final class HolderClient implements AutoCloseable {
         List<RangeProof> proofs = proofs(file, registry, id);
         var download = new ExpertDownload(proofs);
         holder.downloads.add(download);
+        table.underWay(peer, 1);
         context.runOnContext(
                 _ -> download.begin(holder.peer, new Frame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
         List<RangeProof.Margins> margins;
@@ -190,6 +191,7 @@ public final class HolderClient implements AutoCloseable {
             throw refused;
         } finally {
             holder.downloads.remove(download);
+            table.underWay(peer, -1);
         }
         for (int part = 0; part < proofs.size(); part++) {
             if (!proofs.get(part).holds(file, margins.get(part), into.part(part), hasher)) {

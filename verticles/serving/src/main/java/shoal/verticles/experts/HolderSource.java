@@ -21,6 +21,7 @@ import shoal.bridge.expert.ExpertBuffer;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.ExpertEvent;
 import shoal.bridge.expert.ExpertSource;
+import shoal.codec.base.ByteRange;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -209,8 +210,11 @@ public final class HolderSource implements ExpertSource {
     private long hurry(ExpertId id) {
         Command.ShareExperts order = node.orderFor(file.piecesRoot());
         if (order == null || !order.privateLayers().contains(id.layer())) {
-            for (int piece : whole.pieces(id, file.pieceLength())) {
-                network.bus().tell(Addresses.FETCH_FIRST, new Local.FetchFirst(file.piecesRoot(), piece, 1));
+            for (ByteRange range : whole.ranges(id)) {
+                int first = (int) (range.offset() / file.pieceLength());
+                int last = (int) ((range.end() - 1) / file.pieceLength());
+                network.bus()
+                        .tell(Addresses.FETCH_FIRST, new Local.FetchFirst(file.piecesRoot(), first, last - first + 1));
             }
         }
         return network.store()

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
@@ -83,12 +84,7 @@ final class ExpertServer implements AutoCloseable {
         if (known != null && !known.root.equals(wish.piecesRoot())) {
             throw new MalformedException("a stream follows one file");
         }
-        if (known == null
-                && following.keySet().stream()
-                                .filter(other ->
-                                        other.peer().id().equals(stream.peer().id()))
-                                .count()
-                        >= MOST_FOLLOWS_A_PEER) {
+        if (known == null && streamsOf(stream.peer().id(), following.keySet()) >= MOST_FOLLOWS_A_PEER) {
             stream.refuse(ErrorCode.BUSY, "a peer may follow " + MOST_FOLLOWS_A_PEER + " files");
             return;
         }
@@ -101,12 +97,22 @@ final class ExpertServer implements AutoCloseable {
         refresh(file);
     }
 
+    private static long streamsOf(NodeId peer, Set<FrameStream> streams) {
+        return streams.stream()
+                .filter(stream -> stream.peer().id().equals(peer))
+                .count();
+    }
+
     private void unfollow(FrameStream stream) {
         ServedFile file = following.remove(stream);
         if (file != null) {
             file.followers.remove(stream);
             if (file.followers.isEmpty()) {
                 files.remove(file.root);
+            }
+            NodeId peer = stream.peer().id();
+            if (isLimited && streamsOf(peer, following.keySet()) == 0) {
+                network.bus().tell(Addresses.UPLOAD_LEFT, new Local.UploadLeft(uploadName(peer)));
             }
         }
     }
@@ -160,8 +166,11 @@ final class ExpertServer implements AutoCloseable {
         ServedFile file = files.get(request.piecesRoot());
         ServedFile.Held held = file == null ? null : file.held();
         ExpertId id = idIn(held, request.layer(), request.expert());
-        if (file == null || held == null || id == null) {
-            stream.refuse(ErrorCode.NOT_FOUND, "no such expert is here, or nobody follows its file");
+        if (file == null
+                || held == null
+                || id == null
+                || streamsOf(stream.peer().id(), file.followers.keySet()) == 0) {
+            stream.refuse(ErrorCode.NOT_FOUND, "no such expert is here, or its file is not followed");
             return;
         }
         long bytes = HolderClient.proofs(held.file(), held.registry(), id).stream()
@@ -185,9 +194,6 @@ final class ExpertServer implements AutoCloseable {
                 .onComplete(_ -> network.context().runOnContext(_ -> {
                     vertx.cancelTimer(timer);
                     sendingBytes.computeIfPresent(peer, (_, before) -> before == counted ? null : before - counted);
-                    if (isLimited && !sendingBytes.containsKey(peer)) {
-                        network.bus().tell(Addresses.UPLOAD_LEFT, new Local.UploadLeft(uploadName(peer)));
-                    }
                 }));
     }
 

@@ -42,12 +42,15 @@ final class ShareKeeper {
     private final NodeExperts node;
     private final boolean mayFetch;
     private final Set<Local.Part> fetched = ConcurrentHashMap.newKeySet();
-    private final Map<HeldStage, List<ExpertId>> pinned = new HashMap<>();
+    private final Map<HeldStage, Pins> pinned = new HashMap<>();
     private @Nullable LayerRange layers;
     private @Nullable HolderStage holder;
     private volatile boolean fetching;
     private volatile boolean troubled;
     private volatile long retryNanos = System.nanoTime();
+
+    /** What a stage's pinned experts depend on. */
+    private record Pins(ExpertShare share, int piecesHere, long limitBytes, boolean troubled) {}
 
     ShareKeeper(Hash256 root, HolderNetwork network, NodeExperts node, boolean mayFetch) {
         this.root = root;
@@ -81,7 +84,8 @@ final class ShareKeeper {
                         file.metainfo().name());
             }
             pinned.keySet().retainAll(node.stages());
-            stages().forEach(stage -> pin(stage, share));
+            stages().forEach(stage ->
+                    pin(stage, share, file == null ? 0 : file.verified().count()));
         } catch (IOException | RuntimeException failure) {
             fail(failure);
         }
@@ -179,21 +183,24 @@ final class ShareKeeper {
     }
 
     /** An expert waits for the own disk, so that it does not travel twice, unless that has failed. */
-    private void pin(HeldStage stage, ExpertShare share) {
+    private void pin(HeldStage stage, ExpertShare share, int piecesHere) {
         ExpertCache cache = Objects.requireNonNull(stage.cache());
         HolderSource source = Objects.requireNonNull(stage.source());
         ExpertRegistry experts = stage.registry();
-        List<ExpertId> onDisk = experts.all().stream().filter(source::isOnDisk).toList();
         // A stage that runs tokens is faster with what they use than with a part of its share.
         boolean fits = holder != null && stage == holder.held()
                 || Math.min(experts.totalBytes(), share.bytesIn(experts) + ExpertSlots.leastBytes(experts))
                         <= cache.limitBytes();
-        List<ExpertId> wanted = (troubled ? experts.all() : onDisk)
-                .stream().filter(id -> fits && share.contains(id.expert())).toList();
-        boolean lacksSome = cache.counts().residentBytes() + ExpertSlots.leastBytes(experts)
-                < Math.min(cache.limitBytes(), share.bytesIn(experts));
-        if (!wanted.equals(pinned.getOrDefault(stage, List.of())) || !wanted.isEmpty() && lacksSome) {
-            pinned.put(stage, wanted);
+        var now = new Pins(fits ? share : ExpertShare.NONE, piecesHere, cache.limitBytes(), troubled);
+        Pins before = pinned.put(stage, now);
+        // Reads from other holders may have failed, so they are asked for again.
+        if (now.equals(before) && (!troubled || now.share().isEmpty())) {
+            return;
+        }
+        List<ExpertId> wanted = experts.all().stream()
+                .filter(id -> (source.isOnDisk(id) || troubled) && now.share().contains(id.expert()))
+                .toList();
+        if (!now.share().isEmpty() || before != null && !before.share().isEmpty()) {
             cache.pin(wanted);
         }
     }
