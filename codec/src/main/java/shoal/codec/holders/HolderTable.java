@@ -46,7 +46,6 @@ public final class HolderTable {
         BitSet memory = new BitSet();
         BitSet disk = new BitSet();
         boolean computes;
-        long roundTripNanos;
         long heardNanos;
         int underWay;
         boolean silent;
@@ -74,18 +73,37 @@ public final class HolderTable {
     public record Offer(Source source, long nanos, boolean isSuspect) {}
 
     /** @param computes whether it computes experts, with this node's order of sums */
-    public synchronized void told(
-            NodeId peer, BitSet memory, BitSet disk, boolean computes, long roundTripNanos, long nowNanos) {
+    public synchronized void told(NodeId peer, BitSet memory, BitSet disk, boolean computes, long nowNanos) {
         Holder holder = holders.computeIfAbsent(peer, _ -> new Holder());
         holder.memory = memory;
         holder.disk = disk;
         holder.ever.or(memory);
         holder.ever.or(disk);
         holder.computes = computes;
-        holder.roundTripNanos = roundTripNanos;
         holder.heardNanos = nowNanos;
         holder.silent = false;
         holder.gone = false;
+    }
+
+    /** Remembers who had what when an earlier stage of the same file was closed. */
+    public void inherit(HolderTable earlier) {
+        Map<NodeId, Holder> known;
+        synchronized (earlier) {
+            known = new LinkedHashMap<>(earlier.holders);
+            known.replaceAll((_, holder) -> {
+                var past = new Holder();
+                past.ever.or(holder.ever);
+                past.memory = holder.memory;
+                past.disk = holder.disk;
+                past.heardNanos = holder.heardNanos;
+                past.liedNanos = holder.liedNanos;
+                past.gone = true;
+                return past;
+            });
+        }
+        synchronized (this) {
+            known.forEach(holders::putIfAbsent);
+        }
     }
 
     /** It is asked last until it tells again what it has. */
@@ -132,7 +150,7 @@ public final class HolderTable {
             if (!holder.gone
                     && (inMemory || holder.disk.get(wanted.index()))
                     && wanted.allowed().test(peer)) {
-                double guess = (double) holder.roundTripNanos / wanted.bytes() + (inMemory ? MEMORY_GUESS : DISK_GUESS);
+                double guess = inMemory ? MEMORY_GUESS : DISK_GUESS;
                 offers.add(new Offer(
                         new Source(inMemory ? Source.Tier.PEER_MEMORY : Source.Tier.PEER_DISK, peer),
                         Math.round((inMemory ? holder.fromMemory : holder.fromDisk).or(guess, nowNanos)
@@ -170,8 +188,8 @@ public final class HolderTable {
                     && holder.memory.get(wanted.index())
                     && wanted.allowed().test(each.getKey())) {
                 double row = ROW_GUESS * wanted.bytes();
-                long nanos = Math.round(holder.firstRow.or(holder.roundTripNanos + row, nowNanos)
-                        + (rows - 1) * holder.furtherRow.or(row, nowNanos));
+                long nanos = Math.round(
+                        holder.firstRow.or(row, nowNanos) + (rows - 1) * holder.furtherRow.or(row, nowNanos));
                 if (best == null || nanos < best.nanos()) {
                     best = new Offer(new Source(Source.Tier.PEER_MEMORY, each.getKey()), nanos, false);
                 }
@@ -197,10 +215,7 @@ public final class HolderTable {
         if (rows == 1) {
             holder.firstRow.add(nanos, nanos, nowNanos);
         } else {
-            holder.furtherRow.add(
-                    Math.max(0, nanos - holder.firstRow.or(holder.roundTripNanos, nowNanos)) / (rows - 1),
-                    nanos,
-                    nowNanos);
+            holder.furtherRow.add(Math.max(0, nanos - holder.firstRow.or(0, nowNanos)) / (rows - 1), nanos, nowNanos);
         }
         rents.merge(index, (double) nanos, Double::sum);
         if (++rentals % slots == 0) {
@@ -213,11 +228,14 @@ public final class HolderTable {
         rents.remove(index);
     }
 
-    /** Who had the expert last and what became of that peer, as a clause. */
+    /** Who had the expert last and what became of that peer, as a clause. A peer that has dropped it from its cache counts least. */
     public synchronized String lastHolder(int index, Predicate<NodeId> allowed, long nowNanos) {
         return holders.entrySet().stream()
                 .filter(each -> each.getValue().ever.get(index))
-                .max(Comparator.comparingLong(each -> each.getValue().heardNanos - nowNanos))
+                .max(Comparator.comparing((Map.Entry<NodeId, Holder> each) ->
+                                each.getValue().disk.get(index)
+                                        || each.getValue().memory.get(index))
+                        .thenComparingLong(each -> each.getValue().heardNanos - nowNanos))
                 .map(each -> "node " + each.getKey().toShortHex() + " had it last, and "
                         + fate(each.getValue(), allowed.test(each.getKey()), nowNanos))
                 .orElse("no node has offered it");

@@ -29,8 +29,8 @@ class HolderTableTest {
 
     @BeforeEach
     void tell() {
-        table.told(A, FIRST, FIRST, true, MILLI, now);
-        table.told(B, new BitSet(), FIRST, true, MILLI, now);
+        table.told(A, FIRST, FIRST, true, now);
+        table.told(B, new BitSet(), FIRST, true, now);
     }
 
     /** The sources' true costs are shuffled three times, in virtual time and with noise. */
@@ -82,6 +82,9 @@ class HolderTableTest {
         assertEquals(
                 "node " + B.toShortHex() + " had it last, and has been gone for 3 s",
                 table.lastHolder(0, _ -> true, 5000 * MILLI));
+        var later = new HolderTable();
+        later.inherit(table);
+        assertEquals(table.lastHolder(0, _ -> true, 5000 * MILLI), later.lastHolder(0, _ -> true, 5000 * MILLI));
         assertEquals("no node has offered it", table.lastHolder(1, _ -> true, now));
     }
 }

@@ -190,7 +190,7 @@ class HoldersTest {
         assertTrue(
                 why.matches(".*nobody has expert [4-7] of layer \\d: node " + b.toShortHex()
                         + " had it last, and has been gone.*"),
-                why);
+                () -> why + swarm.log.rest());
 
         node("b", "compute.holdExperts=4-7", "bootstrap=" + swarm.address("a"));
         awaitHolding("b", "\\.{4}xxxx");

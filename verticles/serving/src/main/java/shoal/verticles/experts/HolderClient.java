@@ -51,9 +51,8 @@ public final class HolderClient implements AutoCloseable {
         final PeerConnection peer;
         final Map<Integer, CompletableFuture<ByteBuffer>> runs = new ConcurrentHashMap<>();
         final Set<ExpertDownload> downloads = ConcurrentHashMap.newKeySet();
-        final long askedNanos = System.nanoTime();
+
         volatile @Nullable FrameStream stream;
-        long roundTripNanos;
 
         Followed(PeerConnection peer) {
             this.peer = peer;
@@ -116,13 +115,10 @@ public final class HolderClient implements AutoCloseable {
     }
 
     private void hear(Followed holder, Frame frame) {
-        long now = System.nanoTime();
+
         switch (frame) {
-            case Frame.ExpertsHeld(String sums, ByteBuffer inMemory, ByteBuffer onDisk) -> {
-                holder.roundTripNanos = holder.roundTripNanos == 0 ? now - holder.askedNanos : holder.roundTripNanos;
-                table.told(
-                        holder.peer.id(), bits(inMemory), bits(onDisk), sums.equals(order), holder.roundTripNanos, now);
-            }
+            case Frame.ExpertsHeld(String sums, ByteBuffer inMemory, ByteBuffer onDisk) ->
+                table.told(holder.peer.id(), bits(inMemory), bits(onDisk), sums.equals(order), System.nanoTime());
             case Frame.ExpertResult(int number, ByteBuffer rows) -> {
                 CompletableFuture<ByteBuffer> run = holder.runs.remove(number);
                 if (run != null) {

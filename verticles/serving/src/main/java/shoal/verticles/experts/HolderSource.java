@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,8 +41,11 @@ import shoal.verticles.peer.PeerRefusedException;
 public final class HolderSource implements ExpertSource {
     private static final Logger LOG = LoggerFactory.getLogger(HolderSource.class);
 
-    /** For so long a missing expert's holder may still turn up, and a fetch of the file may make no progress. */
-    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(4);
+    /** For so long a missing expert's holder may still turn up. After three seconds a coordinator takes the stage for lost. */
+    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** For so long after a stage has opened, or its file has grown, experts may still be about to come. */
+    private static final long COMING_NANOS = TimeUnit.SECONDS.toNanos(8);
 
     private static final long LEAST_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long LAST_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -63,6 +67,8 @@ public final class HolderSource implements ExpertSource {
     private final MarginShelf margins;
     private final Set<NodeId> checked = ConcurrentHashMap.newKeySet();
     private volatile @Nullable HeldStage stage;
+    private final long openedNanos = System.nanoTime();
+    private volatile long nobodyNanos = openedNanos - GRACE_NANOS;
     private volatile boolean diskHasFailed;
     private volatile boolean closed;
 
@@ -141,7 +147,11 @@ public final class HolderSource implements ExpertSource {
     private void bring(ExpertId id, ExpertBuffer into) throws IOException, InterruptedException {
         Set<Source> failed = new HashSet<>();
         IOException diskFailure = null;
-        long until = System.nanoTime() + GRACE_NANOS;
+        long begun = System.nanoTime();
+        // A sequence that was set aside asks again at once, and has had its wait.
+        long until = Math.max(
+                openedNanos + COMING_NANOS,
+                begun + (begun - nobodyNanos < GRACE_NANOS ? GRACE_NANOS / 8 : GRACE_NANOS));
         long arrived = -1;
         while (!closed) {
             List<HolderTable.Offer> offers = table.offers(wanted(id, disk.holds(id)), System.nanoTime()).stream()
@@ -159,7 +169,7 @@ public final class HolderSource implements ExpertSource {
                     LOG.debug("{} did not come from {}: {}", id, best.source(), refused.getMessage());
                     if (refused.code() == ErrorCode.BUSY
                             && offers.size() == 1
-                            && System.nanoTime() - until < LAST_PATIENCE_NANOS) {
+                            && System.nanoTime() - begun < LAST_PATIENCE_NANOS) {
                         Thread.sleep(LOOK_AGAIN_MILLIS);
                         continue;
                     }
@@ -168,10 +178,12 @@ public final class HolderSource implements ExpertSource {
                 continue;
             }
             long verified = diskFailure == null && node.willBeOnDisk(file.piecesRoot(), id) ? hurry(id) : arrived;
-            if (verified != arrived) {
-                arrived = verified;
-                until = System.nanoTime() + GRACE_NANOS;
-            } else if (System.nanoTime() - until > 0) {
+            if (arrived >= 0 && verified != arrived) {
+                until = System.nanoTime() + COMING_NANOS;
+            }
+            arrived = verified;
+            if (System.nanoTime() - until > 0) {
+                nobodyNanos = System.nanoTime();
                 throw diskFailure != null ? diskFailure : nobodyHas(id);
             }
             Thread.sleep(LOOK_AGAIN_MILLIS);
@@ -190,7 +202,20 @@ public final class HolderSource implements ExpertSource {
             long patience = Math.max(
                     isLast && !offer.isSuspect() ? LAST_PATIENCE_NANOS : LEAST_PATIENCE_NANOS,
                     PATIENCE_IN_COSTS * offer.nanos());
-            HolderClient.Fetched fetched = client.fetch(peer, id, into, patience);
+            HolderClient.Fetched fetched;
+            try {
+                fetched = client.fetch(peer, id, into, patience);
+            } catch (PeerRefusedException refused) {
+                long now = System.nanoTime();
+                if (now - begun >= patience) {
+                    table.moved(
+                            source,
+                            own.expertBytes(id.layer()),
+                            now - begun,
+                            now); // Else a far peer would never be measured, and always be tried.
+                }
+                throw refused;
+            }
             source = new Source(fetched.tier(), peer);
             margins.put(id, fetched.margins());
         }
@@ -262,8 +287,10 @@ public final class HolderSource implements ExpertSource {
                         peer, id, rows, Math.max(LEAST_PATIENCE_NANOS, PATIENCE_IN_COSTS * offer.nanos()))
                 .whenComplete((_, failure) -> {
                     long now = System.nanoTime();
-                    if (failure == null) {
+                    if (failure == null || failure.getCause() instanceof TimeoutException) {
                         table.computed(peer, whole.indexOf(id), tokens, now - begun, slots, now);
+                    }
+                    if (failure == null) {
                         map.computed(id, peer);
                     }
                 });

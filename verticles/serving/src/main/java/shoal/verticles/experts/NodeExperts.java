@@ -30,6 +30,7 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.expert.ExpertSlots;
+import shoal.codec.holders.HolderTable;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.Arrival;
@@ -45,6 +46,7 @@ public final class NodeExperts {
     private final long limitBytes;
     private final Machine machine;
     private final Map<Hash256, Command.ShareExperts> orders = new ConcurrentHashMap<>();
+    private final Map<Hash256, HolderTable> lastTables = new ConcurrentHashMap<>();
     private volatile @Nullable HolderNetwork network;
 
     /** Replaced, never changed, since event loops read it. */
@@ -270,6 +272,10 @@ public final class NodeExperts {
         var source = new HolderSource(
                 holders, this, stored.metainfo(), whole, wish.layers(), new OwnDisk(reader, whole, presence));
         whole.within(wish.layers()).all().forEach(source::isOnDisk);
+        HolderTable earlier = lastTables.put(wish.piecesRoot(), source.client().table());
+        if (earlier != null) {
+            source.client().table().inherit(earlier);
+        }
         return source;
     }
 

@@ -112,6 +112,13 @@ public final class StageHost implements AutoCloseable {
             return stage.memory().less(held == null ? 0 : held.yieldedBytes());
         }
 
+        /** Otherwise a token's time says more about disks and holders than about this node, and a trial token would fetch experts. */
+        boolean isResident() {
+            ExpertCache cache = held == null ? null : held.cache();
+            return cache == null
+                    || cache.counts().residentBytes() == cache.registry().totalBytes();
+        }
+
         long takenBytes() {
             return shard.memoryBytes() - (held == null ? 0 : held.yieldedBytes());
         }
@@ -518,7 +525,7 @@ public final class StageHost implements AutoCloseable {
     /** Tries out for some milliseconds how fast one of the open stages is, each time another; on the computing thread. */
     void measure() {
         SpeedBook book = speeds;
-        List<Open> all = open;
+        List<Open> all = open.stream().filter(Open::isResident).toList();
         if (book != null && !all.isEmpty()) {
             Open chosen = all.get(measuredNext++ % all.size());
             note(chosen, StageSpeed.tokenNanos(chosen.stage()));
@@ -545,7 +552,7 @@ public final class StageHost implements AutoCloseable {
     /** A stage has computed one token, near the beginning of its sequence, in earnest. */
     void computed(Stage stage, long nanos) {
         for (Open known : open) {
-            if (known.stage() == stage) {
+            if (known.stage() == stage && known.isResident()) {
                 note(known, nanos);
             }
         }

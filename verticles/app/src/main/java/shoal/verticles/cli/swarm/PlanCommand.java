@@ -196,7 +196,7 @@ public final class PlanCommand implements Callable<Integer> {
                         "  %-16s %s%n",
                         label,
                         switch (kind) {
-                            case "layers" -> "the experts do not fit the memory";
+                            case "layers" -> "the experts do not fit the nodes that may compute layers";
                             case "experts" -> "no other node is needed, or none has room";
                             default -> "not needed";
                         });

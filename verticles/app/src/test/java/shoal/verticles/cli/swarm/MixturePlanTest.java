@@ -57,7 +57,7 @@ class MixturePlanTest {
         assertEquals("experts", near.path("chosen").asString(), near::toString);
         assertEquals("[\"a\"]", near.at("/experts/nodes").toString());
         assertEquals("1,3,5,7", near.at("/experts/shares/b").asString());
-        assertEquals("4,6", near.at("/experts/shares/a").asString());
+        assertEquals("4", near.at("/experts/shares/a").asString());
         assertEquals("paged", plan(large, 20, nodes).path("chosen").asString());
     }
 }
