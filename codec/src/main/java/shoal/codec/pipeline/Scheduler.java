@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
@@ -39,6 +40,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** and this beside it. */
     private static final long LEAST_PATIENCE_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /** A stage gives up on an expert within this time, and its error says more than a missed deadline. */
+    private static final long EXPERT_PATIENCE_NANOS = Duration.ofSeconds(20).toNanos();
 
     /** Times may have been measured at position 0. For a deadline, attention is taken to add as much again every so many positions. */
     private static final double DEPTH_OF_DOUBLING = 256;
@@ -310,6 +314,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private String lost = "the swarm has no stages yet";
     private long downUntilNanos = Long.MAX_VALUE;
     private long patienceUntilNanos = Long.MAX_VALUE;
+    private BooleanSupplier pages = () -> false;
     private long replayed;
     private long takenUp;
     private long drafted;
@@ -956,7 +961,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         int tokens = slices.stream().mapToInt(Slice::tokenCount).sum();
         double nanos = PATIENCE * 1000 * (cost.micros(tokens) * (stages + underWay.size()) + cost.betweenMicros());
         double forDepth = Math.min(stall, nanos * MicroBatch.depth(slices) / DEPTH_OF_DOUBLING);
-        return LEAST_PATIENCE_NANOS + (long) (nanos + forDepth);
+        return LEAST_PATIENCE_NANOS + (long) (nanos + forDepth) + (pages.getAsBoolean() ? EXPERT_PATIENCE_NANOS : 0);
+    }
+
+    /** @param somePages whether a stage pages experts, so that a step may wait for their holders */
+    public void withPaging(BooleanSupplier somePages) {
+        pages = somePages;
     }
 
     private void tellReleased() {

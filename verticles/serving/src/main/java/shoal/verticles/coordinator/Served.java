@@ -155,6 +155,7 @@ final class Served {
         this.troubled = troubled;
         paging = new PagingStages(number, pipeline.epoch(), this::send);
         scheduler = new Scheduler(number, settings, Served::guess).reportingCacheHits();
+        scheduler.withPaging(() -> !paging.isEmpty());
         if (wires.draft() != null) {
             scheduler.withDraftModel();
         }

@@ -41,7 +41,7 @@ import shoal.verticles.peer.PeerRefusedException;
 public final class HolderSource implements ExpertSource {
     private static final Logger LOG = LoggerFactory.getLogger(HolderSource.class);
 
-    /** For so long a missing expert's holder may still turn up. After three seconds a coordinator takes the stage for lost. */
+    /** For so long a missing expert's holder may still turn up. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /** For so long after a stage has opened, or its file has grown, experts may still be about to come. */
