@@ -27,7 +27,7 @@ final class DistancePart implements Part {
             int rounds = setup.tiny() ? 1 : 15;
             int warmUp = setup.tiny() ? 1 : 300;
             try (HolderRig.Link link = rig.connect(rig.address())) {
-                millis(rig, warmUp, ids -> computeThere(rig, link, ids, row));
+                millis(rig, 10 * warmUp, ids -> computeThere(rig, link, ids, row));
                 millis(
                         rig,
                         rounds,
@@ -84,11 +84,12 @@ final class DistancePart implements Part {
                             "uses");
                 }
             }
+            // Other work on the machine only adds time, so the least overhead counts.
             report.row(
                     "what",
                     "distance: break-even round trip of computing there against the own disk",
                     "value",
-                    Math.max(0, fromDisk - HolderRig.medianMillis(overheads)),
+                    Math.max(0, fromDisk - Arrays.stream(overheads).min().orElseThrow() / 1e6),
                     "unit",
                     "ms");
             report.note(

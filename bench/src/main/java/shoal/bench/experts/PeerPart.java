@@ -22,26 +22,28 @@ final class PeerPart implements Part {
                         rig.registry.expertBytes(layers.getFirst()) / 1e6,
                         "unit",
                         "MB");
-                for (Source.Tier tier : List.of(Source.Tier.PEER_MEMORY, Source.Tier.PEER_DISK)) {
-                    boolean fromMemory = tier == Source.Tier.PEER_MEMORY;
-                    var nanos = new long[setup.tiny() ? 3 : 200];
-                    for (int i = 0; i < nanos.length; i++) {
-                        int choice = i / layers.size();
-                        var id = new ExpertId(
-                                layers.get(i % layers.size()),
-                                fromMemory
-                                        ? choice % rig.inMemory
-                                        : rig.inMemory + choice % (rig.registry.expertsPerLayer() - rig.inMemory));
-                        long begun = System.nanoTime();
-                        Source.Tier came = rig.fetch(link, id);
-                        nanos[i] = System.nanoTime() - begun;
-                        if (came != tier || !rig.isRight(id)) {
-                            report.fail(id + " came wrong, or from " + came + " and not from " + tier + ".");
-                        }
+                var nanos = new long[2][setup.tiny() ? 3 : 300];
+                // The two kinds take turns, and the first pass only warms both processes up.
+                for (int i = 0; i < 4 * nanos[0].length; i++) {
+                    boolean fromMemory = i % 2 == 0;
+                    int choice = i / 2 / layers.size();
+                    var id = new ExpertId(
+                            layers.get(i / 2 % layers.size()),
+                            fromMemory
+                                    ? choice % rig.inMemory
+                                    : rig.inMemory + choice % (rig.registry.expertsPerLayer() - rig.inMemory));
+                    long begun = System.nanoTime();
+                    Source.Tier came = rig.fetch(link, id);
+                    nanos[i % 2][i / 2 % nanos[0].length] = System.nanoTime() - begun;
+                    if (fromMemory != (came == Source.Tier.PEER_MEMORY) || !rig.isRight(id)) {
+                        report.fail(id + " came wrong, or not from " + (fromMemory ? "memory." : "the disk."));
                     }
-                    String what = "peer: an expert from its " + (fromMemory ? "memory" : "disk") + ", p50";
-                    report.row("what", what, "value", HolderRig.medianMillis(nanos), "unit", "ms");
-                    report.ratio(what + ": 500 ms / that", AIM_MILLIS / HolderRig.medianMillis(nanos), 1);
+                }
+                for (int kind = 0; kind < nanos.length; kind++) {
+                    String what = "peer: an expert from its " + (kind == 0 ? "memory" : "disk") + ", p50";
+                    double millis = HolderRig.medianMillis(nanos[kind]);
+                    report.row("what", what, "value", millis, "unit", "ms");
+                    report.ratio(what + ": 500 ms / that", AIM_MILLIS / millis, 1);
                 }
                 report.note("The peer is a node process on loopback. Its disk is read through the page cache.");
             }

@@ -28,8 +28,8 @@ public final class MixturePlanner {
     /** Disks are not measured before a plan is made. This is what an ordinary SSD gives for reads of an expert's size. */
     public static final double DISK_BYTES_PER_SECOND = 1e9;
 
-    /** What asking a holder costs in each layer beside the round trip; {@code bench experts --parts distance} shows it. */
-    private static final long ASKING_NANOS = 200_000;
+    /** What asking a holder is taken to cost in each layer, beside the round trip. */
+    private static final long ASKING_NANOS = 1_000_000;
 
     private static final List<Double> RESIDENT_SHARES = List.of(0.75, 0.5, 0.25, 0.125, 0.0);
 

@@ -187,10 +187,12 @@ final class ShareKeeper {
         ExpertCache cache = Objects.requireNonNull(stage.cache());
         HolderSource source = Objects.requireNonNull(stage.source());
         ExpertRegistry experts = stage.registry();
-        // A stage that runs tokens is faster with what they use than with a part of its share.
+        // A stage that runs tokens is faster with what they use than with a fixed share, unless the coordinator has
+        // made room for that.
         boolean fits = holder != null && stage == holder.held()
-                || Math.min(experts.totalBytes(), share.bytesIn(experts) + ExpertSlots.leastBytes(experts))
-                        <= cache.limitBytes();
+                || node.ownShare() == null
+                        && Math.min(experts.totalBytes(), share.bytesIn(experts) + ExpertSlots.leastBytes(experts))
+                                <= cache.limitBytes();
         var now = new Pins(fits ? share : ExpertShare.NONE, piecesHere, cache.limitBytes(), troubled);
         Pins before = pinned.put(stage, now);
         // Reads from other holders may have failed, so they are asked for again.
