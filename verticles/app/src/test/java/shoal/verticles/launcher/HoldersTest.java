@@ -12,8 +12,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileTime;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,8 +31,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.model.ModelFile;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
@@ -119,10 +121,18 @@ class HoldersTest {
         return swarm.running(node).store().list().getFirst();
     }
 
-    /** Damages every expert in a node's file behind its back. */
-    private void damage(String node) throws IOException {
+    /** Starts a holder whose experts are all damaged after they were verified. Its file is sparse, so the store does not watch it. */
+    private void startLiar() throws Exception {
+        node("liar", "compute.holdExperts=0-3");
+        var part = new Local.Part.Experts(new LayerRange(0, 7), ExpertShare.parse("0-3"));
+        swarm.running("liar")
+                .bus()
+                .ask(
+                        Addresses.FETCH,
+                        new Local.FetchFile(fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
+                .await();
         try (ModelFile model = ModelFile.open(MIXTURE);
-                FileChannel file = FileChannel.open(fileOf(node).path(), StandardOpenOption.WRITE)) {
+                FileChannel file = FileChannel.open(fileOf("liar").path(), StandardOpenOption.WRITE)) {
             ExpertRegistry experts = ExpertRegistry.of(model.header());
             for (ExpertId id : experts.all()) {
                 file.write(
@@ -201,22 +211,14 @@ class HoldersTest {
     @Tag("slow")
     void wrongBytesAreRefusedAndAFullDiskStopsNothing() throws Exception {
         node("runner", SMALL_CACHE, MOVES, "store.quotaBytes=4500000");
-        node("liar", "compute.holdExperts=0-6", "compute.expertBytes=300000");
+        startLiar();
         coordinate(2);
-        swarm.log.awaitLine(".*not all of this node's experts are here.*quota.*");
+        var early = new ArrayList<>(swarm.log.awaitLine("ready: .*"));
+        String full = ".*not all of this node's experts are here.*quota.*";
+        if (early.stream().noneMatch(line -> line.matches(full))) {
+            early.addAll(swarm.log.awaitLine(full));
+        }
         assertFalse(fileOf("runner").isWhole());
-        await("liar", _ -> fileOf("liar").heldBytes() > 0);
-        swarm.running("liar")
-                .bus()
-                .ask(
-                        Addresses.FETCH,
-                        new Local.FetchFile(
-                                fileOf("liar").piecesRoot(),
-                                "stories.gguf",
-                                List.of(),
-                                new Local.Part.Experts(new LayerRange(0, 7), ExpertShare.parse("0-6"))))
-                .await();
-        damage("liar");
 
         // The liar is tried as soon as it is the cheapest, or has not been measured for a while.
         String caught = "node " + swarm.id("liar").toShortHex() + " sent wrong bytes for expert";
@@ -224,7 +226,7 @@ class HoldersTest {
         do {
             assertTrue(System.nanoTime() < until);
             assertAnswers();
-        } while (swarm.log.rest().stream().noneMatch(line -> line.startsWith(caught)));
+        } while (Stream.concat(early.stream(), swarm.log.rest().stream()).noneMatch(line -> line.startsWith(caught)));
         assertAnswers();
 
         swarm.running("runner").store().limit(0);
@@ -259,24 +261,30 @@ class HoldersTest {
     @Test
     @Tag("slow")
     void aHolderThatComputesWronglyIsFoundByItsFirstResult() throws Exception {
-        Path shards = Files.createDirectories(directory.resolve("liar/shards"));
-        Path copy = Files.copy(MIXTURE, shards.resolve("stories.gguf"));
-        node("liar", "compute.holdExperts=all");
-        swarm.running("liar").store().adopt(copy);
-        FileTime before = Files.getLastModifiedTime(copy);
-        damage("liar");
-        Files.setLastModifiedTime(copy, before);
+        startLiar();
         node("runner", SMALL_CACHE, "compute.remoteExperts=always");
+        Hash256 root = fileOf("rendezvous").piecesRoot();
+        swarm.running("runner")
+                .bus()
+                .ask(Addresses.FETCH, new Local.FetchFile(root, "stories.gguf", List.of()))
+                .await();
+        swarm.running("liar")
+                .bus()
+                .ask(
+                        Addresses.SHARE_EXPERTS,
+                        new Command.ShareExperts(
+                                root, "stories.gguf", 0, ExpertShare.NONE, false, List.of(), List.of()))
+                .await();
+        awaitHolding("liar", "x{4}.{4}");
         coordinate(2);
-        swarm.awaitReady("runner");
-        awaitHolding("liar", "x{8}");
+        List<String> early = swarm.log.awaitLine("ready: .*");
         String caught =
                 "node " + swarm.id("liar").toShortHex() + " (computed a wrong result|sent wrong bytes) for expert.*";
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         do {
             assertTrue(System.nanoTime() < until);
             assertAnswers();
-        } while (swarm.log.rest().stream().noneMatch(line -> line.matches(caught)));
+        } while (Stream.concat(early.stream(), swarm.log.rest().stream()).noneMatch(line -> line.matches(caught)));
     }
 
     @Test
