@@ -52,6 +52,9 @@ final class KeptPrefixes {
     private final Map<List<Integer>, Future<?>> restores = new HashMap<>();
 
     private final Map<Long, Scheduler.Request> unread = new HashMap<>();
+    /** A swarm takes requests a moment before its stages have joined, and the first one after a restart needs its prefix most. */
+    private final Promise<Void> joined = Promise.promise();
+
     private @Nullable PipelinePrefixes stages;
     private String order = "";
 
@@ -87,6 +90,7 @@ final class KeptPrefixes {
                                 .getBytes(StandardCharsets.UTF_8));
         mixed = scheduler.size() > 0 && (mixed || !before.isEmpty() && !before.equals(order));
         stages = new PipelinePrefixes(peers, profile, number, now, barred);
+        vertx.runOnContext(_ -> joined.tryComplete()); // The scheduler hears of the stages first.
     }
 
     void submit(Scheduler.Request request) {
@@ -100,7 +104,8 @@ final class KeptPrefixes {
         }
         waiting.put(request.session(), request);
         long timer = vertx.setTimer(patienceMillis(request), _ -> release(request.session()));
-        restores.getOrDefault(firstPage(request), Future.succeededFuture())
+        joined.future()
+                .transform(_ -> restores.getOrDefault(firstPage(request), Future.succeededFuture()))
                 .transform(_ -> restore(request))
                 .onComplete(_ -> {
                     vertx.cancelTimer(timer);
