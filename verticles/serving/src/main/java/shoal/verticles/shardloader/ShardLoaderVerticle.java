@@ -398,7 +398,16 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** Which layers to open, and the pieces root of the whole model. */
     private record Header(LayerRange layers, Hash256 modelRoot) {}
 
+    /** Another load may make a partial file whole meanwhile, which moves it. */
     private Future<Result.ShardReady> open(Command.LoadShard command, StoredFile file) {
+        return openAsItLies(command, file)
+                .recover(failure -> vertx.executeBlocking(() -> store.find(file.piecesRoot()), false)
+                        .compose(now -> now.isPresent() && !now.get().path().equals(file.path())
+                                ? openAsItLies(command, now.get())
+                                : Future.failedFuture(failure)));
+    }
+
+    private Future<Result.ShardReady> openAsItLies(Command.LoadShard command, StoredFile file) {
         return vertx.executeBlocking(() -> readHeader(command, file.path(), file::holds, file.piecesRoot()))
                 .compose(header -> {
                     var wish = new Local.OpenStage(
