@@ -21,9 +21,9 @@ after(async () => {
 });
 
 test("two tabs and a node finish one file together", async () => {
-  for (const remotePrefill of [true, false]) {
-    tabs.push(await (await Tab.open(browser, site)).join(node.magnet, { remotePrefill }));
-  }
+  // Opening a tab can take longer than the whole file, so both are open before either joins.
+  const opened = [await Tab.open(browser, site), await Tab.open(browser, site)];
+  tabs.push(...(await Promise.all(opened.map((tab, i) => tab.join(node.magnet, { remotePrefill: i === 0 })))));
   for (const tab of tabs) await tab.until(({ peers }) => peers.toSorted().join() === "node,tab");
   for (const { bySource, verifiedBy, said } of await Promise.all(tabs.map((tab) => tab.finish(file)))) {
     assert(bySource.node > 0 && bySource.tab > 0, JSON.stringify(bySource));
