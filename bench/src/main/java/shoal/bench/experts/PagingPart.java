@@ -37,7 +37,7 @@ final class PagingPart implements Part {
             throws IOException, InterruptedException {
         // A smaller model would fit the memory that llama.cpp does not need for itself.
         boolean isLarge = Files.size(model) > 2 * PROGRAM_BYTES;
-        int tokens = setup.tiny() ? 4 : isLarge ? 48 : 256;
+        int tokens = setup.tiny() ? 4 : isLarge ? 96 : 256;
         long experts;
         long trunk;
         try (ModelFile file = ModelFile.open(model)) {

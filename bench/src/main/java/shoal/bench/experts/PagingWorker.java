@@ -32,6 +32,8 @@ public final class PagingWorker {
     /** Tokens of the prompt that fills the memory first. */
     static final int PROMPT = 32;
 
+    private static final int WARM_UP_ROUNDS = 4;
+
     private PagingWorker() {}
 
     /** Arguments: model, bytes for experts (0 to map them all), tokens. */
@@ -58,7 +60,11 @@ public final class PagingWorker {
                 var arena = Arena.ofConfined()) {
             MemorySegment logits = arena.allocate((long) Float.BYTES * stage.outputWidth());
             feed(stage, PROMPT, PROMPT, logits);
-            feed(stage, PROMPT / 2, 1, logits);
+            // The JIT compilers warm up on the prompt's own tokens, which brings no expert that the rival's prompt does
+            // not.
+            for (int round = 0; round < (tokens < PROMPT ? 1 : WARM_UP_ROUNDS); round++) {
+                feed(stage, PROMPT, 1, logits);
+            }
             ExpertCounts before = cache == null ? ExpertCounts.NONE : cache.counts();
             long begun = System.nanoTime();
             long checksum = feed(stage, tokens, 1, logits);
