@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
-  <groupId>shoal</groupId>
+  <groupId>io.github.shoal-llm</groupId>
   <artifactId>shoal</artifactId>
   <version>0.1.0</version>
   <packaging>pom</packaging>
@@ -109,72 +109,72 @@
         <version>${micrometer.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-codec</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-codec</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-native-bridge</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-peers</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-peers</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-files</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-files</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-torrents</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-torrents</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-serving</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-serving</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-api</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>shoal</groupId>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-app</artifactId>
         <version>${project.version}</version>
       </dependency>

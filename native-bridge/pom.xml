@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>shoal</groupId>
+    <groupId>io.github.shoal-llm</groupId>
     <artifactId>shoal</artifactId>
     <version>0.1.0</version>
   </parent>
@@ -17,7 +17,7 @@
   </properties>
   <dependencies>
     <dependency>
-      <groupId>shoal</groupId>
+      <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-codec</artifactId>
     </dependency>
     <dependency>

@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>shoal</groupId>
+    <groupId>io.github.shoal-llm</groupId>
     <artifactId>shoal-verticles</artifactId>
     <version>0.1.0</version>
   </parent>
@@ -14,7 +14,7 @@
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <dependencies>
     <dependency>
-      <groupId>shoal</groupId>
+      <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-native-bridge</artifactId>
     </dependency>
     <dependency>
