@@ -35,7 +35,13 @@ class WebRtcDiscoveryTest {
             discovery.announce(swarmAt("ws://127.0.0.1:1"));
             Announcement second =
                     discovery.announce(swarmAt("wss://127.0.0.1:1/passkey")).getFirst();
-            discovery.close().onSuccess(_ -> status.complete(others + " " + second.status()));
+            // The library fails on a worker, and the announcement has no event for that.
+            vertx.setPeriodic(1, timer -> {
+                if (!second.status().endsWith("(is not asked yet)")) {
+                    vertx.cancelTimer(timer);
+                    discovery.close().onSuccess(_ -> status.complete(others + " " + second.status()));
+                }
+            });
         });
         try {
             assertEquals("0 wss://127.0.0.1:1 (needs WebRTC, which is missing)", status.get(60, TimeUnit.SECONDS));
