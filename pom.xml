@@ -48,6 +48,7 @@
     <marked.version>18.1.3</marked.version>
     <netty.version>4.2.20.Final</netty.version>
     <openai-java.version>4.111.0</openai-java.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>4.5.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
@@ -88,6 +89,13 @@
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
         <version>${junit.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.opentelemetry</groupId>
+        <artifactId>opentelemetry-bom</artifactId>
+        <version>${opentelemetry.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
