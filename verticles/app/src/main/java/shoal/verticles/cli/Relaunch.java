@@ -30,6 +30,12 @@ public final class Relaunch {
     private static final String YOUNG = "-Xmn16m";
 
     /**
+     * The AOT caches need compressed pointers, which the JVM drops for a heap of 32 GB. This caps only the heap that the JVM chooses by
+     * itself; weights and KV caches are not on the heap.
+     */
+    private static final String HEAP_LIMIT = "-XX:ErgoHeapSizeLimit=30g";
+
+    /**
      * The JDK's callers of its AES-GCM and SHA intrinsics, which only C2 uses. They run once for each TLS record, so at the usual
      * thresholds hundreds of megabytes would pass before C2 compiles them. A JVM ignores a name that it does not have.
      */
@@ -74,6 +80,7 @@ public final class Relaunch {
             "--add-opens=java.management/sun.management=ALL-UNNAMED",
             "--add-opens=jdk.management/com.sun.management.internal=ALL-UNNAMED",
             "-XX:+UseSerialGC",
+            HEAP_LIMIT,
             YOUNG);
 
     /**
@@ -81,10 +88,11 @@ public final class Relaunch {
      * optimising compiler costs them more than it gains (it took half of the processor time of fetching 1 GiB), and so would Netty's
      * events for the JVM's recorder. What is called by reflection is called a few times, so no code is made for it.
      */
-    private static final List<String> MOVER_FLAGS = List.of(
+    static final List<String> MOVER_FLAGS = List.of(
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
             "-XX:+UseSerialGC",
+            HEAP_LIMIT,
             YOUNG,
             "-XX:TieredStopAtLevel=1",
             "-Djdk.reflect.useNativeAccessorOnly=true",
@@ -117,6 +125,7 @@ public final class Relaunch {
             "members",
             "remove",
             "leave",
+            "completion",
             "--help",
             "-h",
             "--version",
@@ -136,7 +145,7 @@ public final class Relaunch {
     /** The transport's native libraries, unpacked by the build. */
     static final String LIBRARIES = ".shoal/native";
 
-    /** Whether Linux gives them to who asks. */
+    /** Says whether Linux grants huge pages. {@code start.sh} reads it too. */
     private static final Path LARGE_PAGES = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private Relaunch() {}
@@ -158,7 +167,7 @@ public final class Relaunch {
         return List.copyOf(flags);
     }
 
-    /** Plain HTTP counts too, because it often redirects to HTTPS, and so do web seeds and v1 torrents. {@code ./shoal} makes the same test. */
+    /** Plain HTTP counts too, because it often redirects to HTTPS, and so do web seeds and v1 torrents. {@code start.sh} makes the same test. */
     private static boolean needsIntrinsics(String[] args) {
         return String.join(" ", args)
                 .matches("(?s)(seed|torrent|tracker) .*|.*(://|[wW][sS]=|\\.torrent|--public|--peer ).*|.*(?i:btih).*");
@@ -185,15 +194,11 @@ public final class Relaunch {
     }
 
     static List<String> moverFlags(Path jar) {
-        return withNotes(moverFlags(), jar, MOVER_NOTES);
-    }
-
-    static List<String> moverFlags() {
         var flags = new ArrayList<>(MOVER_FLAGS);
         if (hasLargePages()) {
             flags.add("-XX:+UseTransparentHugePages"); // a heap in few pages is there sooner
         }
-        return flags;
+        return withNotes(flags, jar, MOVER_NOTES);
     }
 
     private static boolean hasLargePages() {

@@ -46,7 +46,7 @@ import shoal.verticles.cli.swarm.StatusCommand;
 import shoal.verticles.cli.swarm.UpCommand;
 import shoal.verticles.cli.swarm.VerifyCommand;
 
-/** {@code shoal} itself: lists what it can do. */
+/** The root command. Without arguments it says what to type next. */
 @Command(
         name = "shoal",
         description = "Ordinary machines share a language model.",
@@ -94,7 +94,20 @@ final class ShoalCommand implements Runnable {
             entry("verify", VerifyCommand.class),
             entry("pause", RestCommand.Pause.class),
             entry("resume", RestCommand.Resume.class),
-            entry("doctor", DoctorCommand.class));
+            entry("doctor", DoctorCommand.class),
+            entry("completion", CompletionCommand.class));
+
+    private static final String WELCOME = """
+            Shoal lets ordinary machines share a language model. Type one of these:
+
+              shoal demo
+                  starts a swarm on this machine, which tells a story
+
+              shoal up hf.co/HuggingFaceTB/SmolLM2-135M-Instruct
+                  downloads a small model (269 MB), and serves a chat page and the API
+
+            shoal --help lists all commands.
+            """;
 
     @Spec
     @SuppressWarnings("NullAway.Init")
@@ -118,7 +131,7 @@ final class ShoalCommand implements Runnable {
         return Map.entry(name, command);
     }
 
-    /** The command line for these words. Of the commands only the one that is named is made: all take longer than moving a small file. */
+    /** Builds the command line for these words. Only the named command is built, since building all takes longer than a small transfer. */
     static CommandLine line(String[] args) {
         var line = new CommandLine(new ShoalCommand());
         boolean named = args.length > 0
@@ -133,6 +146,6 @@ final class ShoalCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new CommandLine.ParameterException(spec.commandLine(), "No command is given.");
+        System.out.print(WELCOME);
     }
 }

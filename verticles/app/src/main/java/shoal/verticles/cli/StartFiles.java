@@ -9,10 +9,9 @@ import java.util.Objects;
 import shoal.verticles.quic.NativeQuic;
 
 /**
- * What lets a JVM start sooner, beside the jar; run by the build. The transport's native libraries, else unpacked by each process. And what
- * to start it with, as the {@code java} command reads it ({@code @FILE}), so that {@code ./shoal} need not start one that finds out and starts
- * itself again, as {@code java -jar} does. No path stands there: the folder may be copied. All that the build laid there gets the jar's time,
- * by which it is known as the jar's.
+ * The build runs this to write the files beside the jar that shorten a start: the transport's native libraries, which each process
+ * would otherwise unpack, and the JVM's flags as {@code @FILE}s, so that {@code start.sh} needs no first JVM to find them out. The files
+ * hold no path and nothing about the build machine, so the folder may be copied. Each gets the jar's time, which marks it as the jar's.
  */
 final class StartFiles {
     private static final String MOVER_ARGUMENTS = "shoal.args";
@@ -24,7 +23,7 @@ final class StartFiles {
     public static void main(String[] args) throws IOException {
         Path jar = Objects.requireNonNull(Relaunch.jar(), "this is not run from the jar");
         NativeQuic.unpack(Files.createDirectories(jar.resolveSibling(Relaunch.LIBRARIES)));
-        write(jar.resolveSibling(MOVER_ARGUMENTS), String.join(" ", Relaunch.light()), Relaunch.moverFlags());
+        write(jar.resolveSibling(MOVER_ARGUMENTS), String.join(" ", Relaunch.light()), Relaunch.MOVER_FLAGS);
         write(jar.resolveSibling(ROLE_ARGUMENTS), "all others", Relaunch.FLAGS);
         write(jar.resolveSibling(WEB_ARGUMENTS), "follows " + MOVER_ARGUMENTS + " for a URL", Relaunch.WEB_FLAGS);
         for (String file : List.of(
@@ -39,7 +38,7 @@ final class StartFiles {
         }
     }
 
-    /** @param commands that are started so, which {@code ./shoal} reads in the first line */
+    /** @param commands that are started so, which {@code start.sh} reads in the first line */
     static void write(Path file, String commands, List<String> flags) throws IOException {
         var lines = new ArrayList<String>();
         lines.add("# " + commands);

@@ -181,7 +181,7 @@ final class CliBadInputTest {
         torrent D/none.gguf                               | 1 | none.gguf does not exist
         verify-file G/text.gguf --torrent G/text.gguf     | 1 | text.gguf: this is no .torrent of one file
         # profiles and options
-        node --config D/none.json                         | 2 | none.json cannot be read. Name a profile with --config
+        node --config D/none.json                         | 2 | none.json cannot be read. Give --config a JSON file
         node --config G/broken.json                       | 2 | broken.json is no JSON at line
         node --config G/key.json                          | 2 | key.json: quic.prot is no key of a profile; known here are host, port
         node --config G/range.json                        | 2 | range.json: quic.port is 70000, allowed is a whole number 0..65535

@@ -31,8 +31,8 @@ final class ScriptTest {
 
     @BeforeEach
     void copyTheScript() throws IOException {
-        Files.createDirectory(directory.resolve(".ci"));
-        for (String script : List.of("shoal", ".ci/suite.sh")) {
+        for (String script : List.of("shoal", ".ci/suite.sh", "config/package/start.sh")) {
+            Files.createDirectories(directory.resolve(script).getParent());
             Files.copy(Path.of(System.getProperty("shoal.repository"), script), directory.resolve(script));
         }
         jar = Files.createFile(directory.resolve("shoal.jar"));

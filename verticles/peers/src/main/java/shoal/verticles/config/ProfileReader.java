@@ -6,6 +6,7 @@ import com.networknt.schema.SpecificationVersion;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -42,6 +43,7 @@ public final class ProfileReader {
             "api");
 
     private final Home home;
+    private final DefaultStore defaultStore;
     private final Consumer<String> warnings;
     private final ObjectNode schema;
     private final ObjectNode tree;
@@ -52,11 +54,13 @@ public final class ProfileReader {
     public ProfileReader() {
         this(
                 Home.ofUser(),
+                DefaultStore.ofProcess(),
                 warning -> LoggerFactory.getLogger(ProfileReader.class).warn("{}", warning));
     }
 
-    ProfileReader(Home home, Consumer<String> warnings) {
+    ProfileReader(Home home, DefaultStore defaultStore, Consumer<String> warnings) {
         this.home = home;
+        this.defaultStore = defaultStore;
         this.warnings = warnings;
         try (InputStream in = ProfileReader.class.getResourceAsStream("/config/schema.json")) {
             if (in == null) {
@@ -82,17 +86,15 @@ public final class ProfileReader {
         return object;
     }
 
-    /** Lays a file over the defaults. @throws ProfileException if it can't be read or is no JSON object */
+    /**
+     * Lays a file over the defaults. A role's name, such as {@code node}, means its built-in profile unless a file has that name.
+     *
+     * @throws ProfileException if the file cannot be read or is no JSON object
+     */
     public ProfileReader file(Path file) {
         fileName = file.toString();
-        if (!Files.isReadable(file) || Files.isDirectory(file)) {
-            throw new ProfileException(file + " cannot be read. Name a profile with --config; samples lie in config/.");
-        }
         try {
-            if (Files.size(file) > MAX_FILE_BYTES) {
-                throw new ProfileException(file + " has more than " + MAX_FILE_BYTES + " bytes and is no profile.");
-            }
-            JsonNode read = parse(WindowsPaths.escape(TextFile.read(file), PATH_KEYS.keySet()));
+            JsonNode read = parse(WindowsPaths.escape(text(file), PATH_KEYS.keySet()));
             if (!(read instanceof ObjectNode object)) {
                 throw new ProfileException(file + " is no JSON object.");
             }
@@ -106,6 +108,20 @@ public final class ProfileReader {
         } catch (IOException unreadable) {
             throw new ProfileException(file + " cannot be read: " + unreadable.getMessage());
         }
+    }
+
+    private static String text(Path file) throws IOException {
+        if (ShippedProfile.NAMES.contains(file.toString()) && !Files.isRegularFile(file)) {
+            return new String(ShippedProfile.bytes(file.toString()), StandardCharsets.UTF_8);
+        }
+        if (!Files.isReadable(file) || Files.isDirectory(file)) {
+            throw new ProfileException(file + " cannot be read. Give --config a JSON file, or a built-in profile: "
+                    + String.join(", ", ShippedProfile.NAMES) + ".");
+        }
+        if (Files.size(file) > MAX_FILE_BYTES) {
+            throw new ProfileException(file + " has more than " + MAX_FILE_BYTES + " bytes and is no profile.");
+        }
+        return TextFile.read(file);
     }
 
     /** A repeated key is a warning and no error, because profiles that have one are in use. */
@@ -235,7 +251,7 @@ public final class ProfileReader {
                     + ", in a folder named ~. Move it to your home directory.");
             return path;
         }
-        return home.expand(path);
+        return key.equals("store.directory") ? defaultStore.locate(home.expand(path)) : home.expand(path);
     }
 
     private String explain(Error error) {

@@ -4,9 +4,12 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 
-/** The profiles of {@code config/}, which the jar carries. The demo and the benches start roles with them, as users do. */
+/** The profiles of {@code config/}, which the jar carries. {@code --config} finds them by name; the demo and the benches use them too. */
 public final class ShippedProfile {
+    static final List<String> NAMES = List.of("node", "coordinator", "rendezvous", "tracker");
+
     private ShippedProfile() {}
 
     /**
@@ -15,12 +18,16 @@ public final class ShippedProfile {
      * @param role rendezvous, node or coordinator
      */
     public static Path write(String role, Path folder) throws IOException {
-        String name = role + ".json";
-        try (InputStream in = ShippedProfile.class.getResourceAsStream("/config/" + name)) {
+        return Files.write(folder.resolve(role + ".json").toAbsolutePath(), bytes(role));
+    }
+
+    static byte[] bytes(String role) throws IOException {
+        String name = "config/" + role + ".json";
+        try (InputStream in = ShippedProfile.class.getResourceAsStream("/" + name)) {
             if (in == null) {
-                throw new IllegalStateException("config/" + name + " is missing from the jar");
+                throw new IllegalStateException(name + " is missing from the jar");
             }
-            return Files.write(folder.resolve(name).toAbsolutePath(), in.readAllBytes());
+            return in.readAllBytes();
         }
     }
 }

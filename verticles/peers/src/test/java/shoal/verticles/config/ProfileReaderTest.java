@@ -151,7 +151,7 @@ class ProfileReaderTest {
     }
 
     private Profile read(String json) throws IOException {
-        return new ProfileReader(Home.of("/home/ann", "?"), warnings::add)
+        return new ProfileReader(Home.of("/home/ann", "?"), DefaultStore.ofProcess(), warnings::add)
                 .file(Files.writeString(directory.resolve("p.json"), json))
                 .read();
     }
@@ -173,7 +173,7 @@ class ProfileReaderTest {
     @Test
     void aUserWithoutAHomeNeedsOneOnlyForATilde() {
         assertEquals("/home/bo/x", Home.of("", "/home/bo").expand("~/x"));
-        var reader = new ProfileReader(Home.of("", "?"), warnings::add);
+        var reader = new ProfileReader(Home.of("", "?"), DefaultStore.ofProcess(), warnings::add);
         assertEquals("models_cache", reader.read().store().directory());
         assertEquals(
                 "this user has no home directory. Set HOME, or write ~/x as a full path.",

@@ -40,7 +40,7 @@ public final class LsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         List<LibraryModel> others = withOthers ? new ModelLibraries(System.getenv()).models() : List.of();
-        StoreCatalog catalog = withOthers && store.isAbsent()
+        StoreCatalog catalog = store.isAbsent()
                 ? StoreCatalog.absent(StoredModels.of(System.getenv()).root())
                 : store.catalog();
         List<StoreCatalog.Item> items = catalog.items();

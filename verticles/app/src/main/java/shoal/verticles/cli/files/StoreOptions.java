@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.store.StoreCatalog;
@@ -17,8 +18,7 @@ final class StoreOptions {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description =
-                    "store.directory: the store itself; else what the profile says, SHOAL_STORE, or models_cache.")
+            description = "store.directory: the store itself; else what the profile says, or " + DefaultStore.HELP)
     private @Nullable Path directory;
 
     /** Whether no store is named and the default one has not been made yet. */
@@ -37,7 +37,7 @@ final class StoreOptions {
             reader.option("--store", "store.directory", directory.toString());
         } else if (config == null) {
             reader.option(
-                    StoredModels.VARIABLE,
+                    DefaultStore.VARIABLE,
                     "store.directory",
                     StoredModels.of(System.getenv()).root().toString());
         }

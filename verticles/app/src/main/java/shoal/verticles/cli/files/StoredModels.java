@@ -7,15 +7,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.config.Profile;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.store.StoreCatalog;
 
 /** The files of the default store and of the stores directly below it, as commands that take a model see them. */
 record StoredModels(Path root) {
-    static final String VARIABLE = "SHOAL_STORE";
-
     static StoredModels of(Map<String, String> environment) {
-        return new StoredModels(Profile.Store.defaultRoot(environment));
+        return new StoredModels(DefaultStore.of(environment).root());
     }
 
     List<StoreCatalog.Item> items() throws IOException {
@@ -48,7 +46,8 @@ record StoredModels(Path root) {
     }
 
     /** The file that a name or the first digits of a hash mean; null if there is none. */
-    @Nullable Path find(String name) throws IOException {
+    @Nullable
+    Path find(String name) throws IOException {
         List<StoreCatalog.Item> named =
                 items().stream().filter(item -> item.isCalled(name)).toList();
         List<StoreCatalog.Item> whole =

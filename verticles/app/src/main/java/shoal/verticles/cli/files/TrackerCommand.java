@@ -38,7 +38,7 @@ public final class TrackerCommand implements Callable<Integer> {
             names = "--config",
             paramLabel = "FILE",
             description =
-                    "A profile, such as config/tracker.json. With one, the files' hashes are remembered in its store.")
+                    "A JSON profile, or tracker for the built-in one. With one, the files' hashes are remembered in its store.")
     private @Nullable Path config;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")

@@ -11,7 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -38,6 +37,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
@@ -60,16 +60,15 @@ public final class GenerateCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private CommandSpec spec;
 
-    @ArgGroup(multiplicity = "1")
-    @SuppressWarnings("NullAway.Init")
-    private Where where;
+    @ArgGroup
+    private Where where = new Where();
 
-    /** One of the two. */
+    /** At most one of the two is given. */
     static final class Where {
         @Option(
                 names = "--model",
                 paramLabel = "MODEL",
-                description = Models.HELP + " The whole model runs in this process.")
+                description = Models.HELP + " The whole model runs in this process. Default: the bundled model.")
         private @Nullable String model;
 
         @Option(
@@ -155,12 +154,19 @@ public final class GenerateCommand implements Callable<Integer> {
         if (!prefixOptions.asksPeer()) {
             requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
         }
-        try (FoundModel model = Models.find(Objects.requireNonNull(where.model), linkOptions);
+        try (FoundModel model = where.model == null ? bundled() : Models.find(where.model, linkOptions);
                 var display = new ArrivalDisplay(model)) {
             end(out, here(model, display, out, sampling));
             display.finish();
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private FoundModel bundled() throws IOException {
+        if (!json) {
+            System.err.println("The bundled model only continues children's stories; --model names another one.");
+        }
+        return new FoundModel(BundledModel.temporaryCopy());
     }
 
     private void end(PrintStream out, Map<String, Object> result) {

@@ -20,14 +20,14 @@ import shoal.codec.base.Hash256;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.config.Profile;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.prefix.PrefixShelf;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.FileWriter;
 
 /** The made prefixes of the default store, as commands see them. */
 final class MadePrefixes {
-    private final Path store = Profile.Store.defaultRoot(System.getenv());
+    private final Path store = DefaultStore.ofProcess().root();
 
     Path store() {
         return store;

@@ -21,6 +21,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.prefix.PrefixShelf;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -58,10 +59,7 @@ public final class PrefixCommand implements Runnable {
         /** {@code up} has its node's store two levels down. */
         private static final int DEPTH = 3;
 
-        @Option(
-                names = "--store",
-                paramLabel = "DIR",
-                description = "Where to look; else SHOAL_STORE, or models_cache.")
+        @Option(names = "--store", paramLabel = "DIR", description = "Where to look; else " + DefaultStore.HELP)
         private @Nullable Path named;
 
         List<PrefixShelf.Entry> entries() throws IOException {

@@ -16,7 +16,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
-import shoal.verticles.config.Profile;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.prefix.RemotePrefill;
 import shoal.verticles.prefix.ShelvedPrompts;
@@ -74,7 +74,7 @@ final class PrefixOptions {
         if (!named.strip().equalsIgnoreCase(OWN_SWARM)) {
             return new Target(Endpoint.parse(named.strip()), null);
         }
-        for (Path root : List.of(store, Profile.Store.defaultRoot(Map.of()))) {
+        for (Path root : List.of(store, Path.of(DefaultStore.NAME))) {
             for (String command : List.of("join", "up")) {
                 Optional<RunningNote> note =
                         RunningNote.read(root.resolve(command).resolve("node"));

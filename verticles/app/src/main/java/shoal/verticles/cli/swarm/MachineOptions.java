@@ -16,6 +16,7 @@ import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.model.MemoryOptions;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -25,8 +26,8 @@ import shoal.verticles.swarm.MachineSettings;
 
 /** The options that {@code up} and {@code join} share. */
 final class MachineOptions {
-    static final Path OWNER_STORE = Path.of("models_cache", "up");
-    static final Path MEMBER_STORE = Path.of("models_cache", "join");
+    static final String OWNER_STORE = "up";
+    static final String MEMBER_STORE = "join";
 
     static final String EXPERT_BYTES_HELP =
             "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
@@ -46,7 +47,8 @@ final class MachineOptions {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "Where keys, roster and files lie (default: models_cache/up or models_cache/join).")
+            description =
+                    "Where keys, roster and files lie (default: up or join in ~/.shoal when installed, else in models_cache).")
     private @Nullable Path store;
 
     @Option(
@@ -81,16 +83,18 @@ final class MachineOptions {
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
     private List<String> assignments = List.of();
 
-    Path store(Path otherwise) {
-        return store == null ? otherwise : store;
+    /** @param otherwise the folder in the default store that is used without --store */
+    Path store(String otherwise) {
+        return store == null ? DefaultStore.ofProcess().ofCommand(otherwise) : store;
     }
 
-    @Nullable String name() {
+    @Nullable
+    String name() {
         return name;
     }
 
     /** Refuses wrong settings before anything is downloaded or redeemed. */
-    MachineSettings settings(Path otherwise) throws IOException {
+    MachineSettings settings(String otherwise) throws IOException {
         var checked = new MachineSettings(
                 store(otherwise), "shoal " + Version.number(), name == null ? hostName() : name, this::apply);
         Profile.Api api = checked.profile().api();

@@ -1,7 +1,6 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -14,6 +13,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.cli.files.DownloadRehearsal;
 import shoal.verticles.launcher.LocalSwarm;
@@ -27,7 +27,6 @@ import shoal.verticles.store.ModelSplitter;
  */
 @Command(name = "rehearse-roles", hidden = true, description = "Run one of each role in this process, and end.")
 public final class RehearseRolesCommand implements Callable<Integer> {
-    private static final String MODEL = "stories-q8_0.gguf";
     private static final Duration BOUND = Duration.ofSeconds(60);
     private static final Duration POLL = Duration.ofMillis(200);
     private static final int ANSWERS = 4;
@@ -40,7 +39,7 @@ public final class RehearseRolesCommand implements Callable<Integer> {
         Path directory = Files.createTempDirectory("shoal-rehearse-");
         try (var swarm = new LocalSwarm(directory, "shoal " + Version.number())) {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
-            split(directory.resolve(MODEL), seeds);
+            new ModelSplitter().split(BundledModel.temporaryCopy(), 2, seeds, "");
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + seeds);
             start(swarm, Role.NODE, "compute.device=cpu");
             ask(start(swarm, Role.COORDINATOR, "api.port=0"));
@@ -48,16 +47,6 @@ public final class RehearseRolesCommand implements Callable<Integer> {
             return CommandLine.ExitCode.OK;
         } finally {
             CommandPeer.delete(directory);
-        }
-    }
-
-    private static void split(Path model, Path seeds) throws IOException {
-        try (InputStream in = RehearseRolesCommand.class.getResourceAsStream("/models/" + MODEL)) {
-            if (in == null) {
-                throw new IOException(MODEL + " is not in the jar. Build it again.");
-            }
-            Files.copy(in, model);
-            new ModelSplitter().split(model, 2, seeds, "");
         }
     }
 

@@ -29,7 +29,7 @@ public abstract class RestCommand implements Callable<Integer> {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "The node's store.directory: the node that has it open is meant; else models_cache.")
+            description = "The node's store.directory: the node that has it open is meant; else the default store.")
     private @Nullable Path store;
 
     @Option(

@@ -22,7 +22,10 @@ import shoal.verticles.launcher.RoleProcess;
 public abstract class RoleCommand implements Callable<Integer> {
     private final Role role;
 
-    @Option(names = "--config", paramLabel = "FILE", description = "A profile; samples lie in config/.")
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description = "A JSON profile, or a built-in one: node, coordinator or rendezvous.")
     private @Nullable Path config;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")

@@ -6,9 +6,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
@@ -19,7 +21,8 @@ final class SwarmStoreOption {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "The store of shoal up or shoal join (default: models_cache/up or models_cache/join).")
+            description =
+                    "The store of shoal up or shoal join (default: up or join in ~/.shoal when installed, else in models_cache).")
     private @Nullable Path named;
 
     /** A store with its swarm. */
@@ -41,9 +44,14 @@ final class SwarmStoreOption {
     }
 
     /** Of the two usual stores one that runs is preferred, and then the first. */
-    Found find(Path first, Path second) throws IOException {
+    Found find(String first, String second) throws IOException {
         var found = new ArrayList<Found>();
-        for (Path store : named == null ? List.of(first, second) : List.of(named)) {
+        List<Path> stores = named == null
+                ? Stream.of(first, second)
+                        .map(DefaultStore.ofProcess()::ofCommand)
+                        .toList()
+                : List.of(named);
+        for (Path store : stores) {
             Optional<SwarmBook> book = SwarmBook.open(store);
             if (book.isPresent()) {
                 found.add(new Found(store, book.get(), Orders.isRunning(store)));
@@ -52,7 +60,7 @@ final class SwarmStoreOption {
         return found.stream()
                 .min(Comparator.comparing(each -> !each.running()))
                 .orElseThrow(() -> new IOException("there is no swarm in "
-                        + (named == null ? first.toAbsolutePath().getParent() : named.toAbsolutePath())
+                        + (named == null ? stores.getFirst().toAbsolutePath().getParent() : named.toAbsolutePath())
                         + ". Run this where shoal up or shoal join runs, or name its --store DIR."));
     }
 
