@@ -4,6 +4,7 @@
 # Files named level-*.c are compiled with the instruction sets of that level; the library looks at the CPU before it calls them.
 # All other files run on any CPU of the architecture. CC names another compiler; what it compiles for is asked of it. SHOAL_CROSS_CC
 # names more compilers, such as aarch64-linux-gnu-gcc: their libraries are built beside, so that one jar serves several platforms.
+# SHOAL_KERNELS names a folder of <os>-<arch> folders that other machines built from the same sources; they are copied to OUT.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 out=$1
@@ -21,6 +22,7 @@ skip() {
 }
 
 others() { # one after another, each with objects of its own
+  [ -z "${SHOAL_KERNELS:-}" ] || [ -n "${SHOAL_CROSS:-}" ] || cp -R "$SHOAL_KERNELS"/. "$out"
   for other in ${SHOAL_CROSS_CC:-}; do
     CC=$other SHOAL_CROSS=yes SHOAL_CROSS_CC='' sh "$here/build.sh" "$out" "$work/$(basename "$other")"
   done

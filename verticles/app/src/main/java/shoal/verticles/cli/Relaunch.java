@@ -30,10 +30,10 @@ public final class Relaunch {
     private static final String YOUNG = "-Xmn16m";
 
     /**
-     * The AOT caches need compressed pointers, which the JVM drops for a heap of 32 GB. This caps only the heap that the JVM chooses by
+     * The AOT caches need compressed pointers, which the JVM drops for a heap of 30 GB. This caps only the heap that the JVM chooses by
      * itself; weights and KV caches are not on the heap.
      */
-    private static final String HEAP_LIMIT = "-XX:ErgoHeapSizeLimit=30g";
+    private static final String HEAP_LIMIT = "-XX:ErgoHeapSizeLimit=28g";
 
     /**
      * The JDK's callers of its AES-GCM and SHA intrinsics, which only C2 uses. They run once for each TLS record, so at the usual
@@ -216,12 +216,16 @@ public final class Relaunch {
 
     /**
      * For a short-lived role that needs no vector kernels. It goes without the vector module: an incubator module keeps the JVM from
-     * linking classes ahead of time, which costs a quarter of a role's start.
+     * linking classes ahead of time, which costs a quarter of a role's start. A package pays that quarter and uses the roles' AOT cache,
+     * because one more would add 100 MB.
      */
     static List<String> shortLivedFlags(@Nullable Path jar) {
-        var flags = new ArrayList<>(FLAGS.subList(1, FLAGS.size()));
+        boolean borrows = jar != null
+                && !isOf(jar, jar.resolveSibling(SHORT_LIVED_NOTES))
+                && isOf(jar, jar.resolveSibling(ROLE_NOTES));
+        var flags = new ArrayList<>(FLAGS.subList(borrows ? 0 : 1, FLAGS.size()));
         flags.addAll(SHORT_LIVED_FLAGS);
-        return jar == null ? flags : withNotes(flags, jar, SHORT_LIVED_NOTES);
+        return jar == null ? flags : withNotes(flags, jar, borrows ? ROLE_NOTES : SHORT_LIVED_NOTES);
     }
 
     /** {@link #roleFlags} for a process that runs what this one does. */

@@ -98,6 +98,8 @@ final class DemoSwarm {
         command.addAll(List.of(
                 "--config",
                 ShippedProfile.write(role, home).toString(),
+                "--set", // An installed Shoal would take the user's own store.
+                "store.directory=" + home.resolve("store").toAbsolutePath(),
                 "--events",
                 "--exit-with-stdin",
                 "--port",

@@ -37,6 +37,8 @@ class RelaunchTest {
         Path ofRoles = Files.createFile(directory.resolve(Relaunch.ROLE_NOTES));
         Relaunch.dedicate(jar, ofRoles);
         assertTrue(Relaunch.roleFlags(jar).contains("-XX:AOTCache=" + ofRoles));
+        assertTrue(
+                Relaunch.shortLivedFlags(jar).containsAll(Relaunch.roleFlags(jar)), "a package has none for the demo");
     }
 
     @Test

@@ -30,16 +30,16 @@ public record DefaultStore(Map<String, String> environment, boolean isInstalled,
         return new DefaultStore(environment, Boolean.getBoolean(INSTALLED), Path.of(""));
     }
 
-    /** @throws ProfileException if the store belongs into the home directory, and the user has none */
+    /** A user without a home directory gets {@value #NAME} too, since most commands only look into the store. */
     public Path root() {
         String named = environment.getOrDefault(VARIABLE, "").strip();
         if (!named.isEmpty()) {
             return Path.of(Home.of(environment).expand(named));
         }
-        if (!isInstalled || Files.isDirectory(workingDirectory.resolve(NAME))) {
-            return Path.of(NAME);
-        }
-        return Home.of(environment).require("name a store with " + VARIABLE).resolve(".shoal");
+        Path home = isInstalled ? Home.of(environment).directory() : null;
+        return home == null || Files.isDirectory(workingDirectory.resolve(NAME))
+                ? Path.of(NAME)
+                : home.resolve(".shoal");
     }
 
     /**

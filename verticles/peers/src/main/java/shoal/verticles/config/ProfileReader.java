@@ -50,6 +50,7 @@ public final class ProfileReader {
     private final Map<String, String> origins = new LinkedHashMap<>();
     private String fileName = "the profile";
     private boolean unchecked;
+    private boolean storeIsLiteral;
 
     public ProfileReader() {
         this(
@@ -176,8 +177,9 @@ public final class ProfileReader {
         return this;
     }
 
-    /** Sets {@code store.directory}, for which any path will do. */
+    /** Sets {@code store.directory} to this very path, which {@link DefaultStore} does not move. Any path will do. */
     public ProfileReader storeDirectory(Path directory) {
+        storeIsLiteral = true;
         ((ObjectNode) tree.get("store")).put("directory", directory.toString());
         return this;
     }
@@ -251,7 +253,9 @@ public final class ProfileReader {
                     + ", in a folder named ~. Move it to your home directory.");
             return path;
         }
-        return key.equals("store.directory") ? defaultStore.locate(home.expand(path)) : home.expand(path);
+        return key.equals("store.directory") && !storeIsLiteral
+                ? defaultStore.locate(home.expand(path))
+                : home.expand(path);
     }
 
     private String explain(Error error) {

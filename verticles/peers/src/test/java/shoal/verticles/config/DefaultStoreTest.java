@@ -46,6 +46,8 @@ class DefaultStoreTest {
             ProfileReader reader = reader(store(true, "")).set("store.directory=" + path);
             assertEquals(path, reader.read().store().directory());
         }
+        ProfileReader named = reader(store(true, "")).storeDirectory(Path.of("models_cache"));
+        assertEquals("models_cache", named.read().store().directory());
     }
 
     @Test

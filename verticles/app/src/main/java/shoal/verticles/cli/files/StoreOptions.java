@@ -34,12 +34,9 @@ final class StoreOptions {
             reader.file(config);
         }
         if (directory != null) {
-            reader.option("--store", "store.directory", directory.toString());
+            reader.storeDirectory(directory);
         } else if (config == null) {
-            reader.option(
-                    DefaultStore.VARIABLE,
-                    "store.directory",
-                    StoredModels.of(System.getenv()).root().toString());
+            reader.storeDirectory(DefaultStore.ofProcess().root());
         }
         Profile profile = reader.read();
         return StoreCatalog.open(

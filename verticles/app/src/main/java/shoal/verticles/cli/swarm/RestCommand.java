@@ -91,7 +91,7 @@ public abstract class RestCommand implements Callable<Integer> {
             reader.file(config);
         }
         if (store != null) {
-            reader.option("--store", "store.directory", store.toString());
+            reader.storeDirectory(store);
         }
         return reader.read().store().directoryPath();
     }

@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Makes the packages, and uses each in a clean Debian root that has no Java and no network, as another user.
+# It needs root, mmdebstrap and buildah; .ci/run installs them.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dist=$PWD/target/dist
+scratch=$(mktemp -d)
+chmod 755 "$scratch"
+trap 'rm -rf --one-file-system "$scratch"' EXIT
+root=$scratch/root
+
+fail() { printf 'packages: %s\n' "$*" >&2; exit 1; }
+
+offline() { unshare --net --mount --pid --fork --kill-child sh -c 'ip link set lo up && exec "$@"' sh "$@"; }
+
+inside() { # USER SCRIPT: runs a bash script in the clean root, which has no /sys and so no setting for huge pages
+  offline unshare --mount-proc="$root/proc" chroot --userspec="$1:$1" "$root" \
+    env -i -C /tmp PATH=/usr/sbin:/usr/bin HOME="/home/$1" bash -euo pipefail -c "$2" </dev/null
+}
+
+expect() { # WHAT PATTERN COMMAND…: the command must succeed, and its output must match
+  local said
+  said=$("${@:3}" 2>&1) || fail "$1: exit code $?"$'\n'"$said"
+  [[ $said =~ $2 ]] || fail "$1: the output does not match '$2'"$'\n'"$said"
+  echo "ok: $1"
+}
+
+told_story='Once upon a time.*one process gives exactly the same'
+# The role ends with its standard input, which closes when the script does.
+until_ready='until_ready() { coproc role { shoal "$@" --events --exit-with-stdin; }; grep -q ready <&"${role[0]}"; }'
+# With AOTMode=on, a JVM ends if it cannot use its AOT cache.
+strict='JAVA_TOOL_OPTIONS=-XX:AOTMode=on'
+
+# No registry need answer: the image's base is the same clean root, made from this machine's sources of Debian.
+export CONTAINERS_STORAGE_CONF=$scratch/storage.conf BUILDAH_ISOLATION=chroot SHOAL_BASE_IMAGE=localhost/debian
+printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$scratch" "$scratch" >"$CONTAINERS_STORAGE_CONF"
+mmdebstrap --quiet --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
+base=$(buildah from scratch)
+buildah copy --quiet "$base" "$root" /
+buildah commit --quiet --rm "$base" $SHOAL_BASE_IMAGE >/dev/null
+inside root '! command -v java && useradd --create-home ann' || fail "the clean root is not as expected"
+
+./shoal package --quick
+expect "the checksums are right" 'deb: OK' env -C "$dist" sha256sum --check SHA256SUMS
+expect "the formula names the archive's checksum" "$(sha256sum <"$dist"/*.tar.xz | cut -d ' ' -f 1)" cat "$dist/shoal.rb"
+expect "the jar has kernels for x86-64 and arm64" ' 2 files' unzip -l "$dist"/*.jar 'native/linux-*/libshoal.so'
+
+mkdir "$root/opt/my programs"
+tar -xf "$dist"/*.tar.xz -C "$root/opt/my programs"
+ln -s "/opt/my programs/shoal/bin/shoal" "$root/usr/bin/unpacked"
+expect "archive: demo" "$told_story" inside ann "$strict unpacked demo --tokens 24 && [ ! -e ~/.shoal ]"
+expect "archive: nothing but the version is printed" '^shoal [0-9][^ ]*$' inside ann 'unpacked --version'
+expect "archive: the AOT caches load with a terabyte of memory" 'files, 0 bytes.*"tokens"' inside ann \
+  "export $strict' -XX:MaxRAM=1t -Xms64m'; unpacked ls; unpacked generate --prompt 'Once upon' --tokens 1 --json"
+rm -r "$root/opt/my programs" "$root/usr/bin/unpacked"
+
+cp "$dist"/*.deb "$root/shoal.deb"
+expect "deb: install" 'Setting up shoal' inside root 'dpkg --install /shoal.deb'
+expect "deb: demo" "$told_story" inside ann "$strict shoal demo --tokens 24"
+expect "deb: shoal alone says what to type" 'shoal demo.*shoal up ' inside ann shoal
+expect "deb: generate needs no model" 'stories.*, a little' inside ann 'shoal generate --prompt "Once upon a time" --temperature 0 --tokens 8'
+expect "deb: completion" '^generate$' inside ann \
+  'set +eu; . /usr/share/bash-completion/completions/shoal; COMP_WORDS=(shoal gen) COMP_CWORD=1 COMP_LINE="shoal gen"; _complete_shoal 2>/dev/null; echo "${COMPREPLY[*]}"'
+expect "deb: a built-in profile has its store in the home directory" 'identity.pem' inside ann \
+  "$until_ready"'; mkdir -p work/shards && cd work && until_ready rendezvous --config rendezvous && [ ! -e models_cache ] && ls ~/.shoal/rendezvous'
+expect "deb: an existing models_cache goes on being used" 'in /tmp/old/models_cache' inside ann \
+  'mkdir -p old/models_cache && cd old && shoal ls'
+expect "deb: the service's user can run the service's profile" 'identity.pem' inside shoal \
+  "$until_ready"'; until_ready rendezvous --config /etc/shoal/rendezvous.json && ls /var/lib/shoal/rendezvous'
+expect "deb: an upgrade keeps the configuration" '"kitchen"' inside root \
+  'sed -i "s/\"shoal\"/\"kitchen\"/" /etc/shoal/node.json && dpkg --install /shoal.deb && cat /etc/shoal/node.json'
+expect "deb: a purge leaves only the store" 'identity.pem' inside root \
+  'dpkg --purge shoal && [ ! -e /usr/lib/shoal ] && [ ! -e /etc/shoal ] && ls /var/lib/shoal/rendezvous'
+
+buildah rmi --all --force >/dev/null
+container=$(buildah from --quiet oci-archive:"$(echo "$dist"/*.oci.tar)")
+expect "image: entry point" '^\[shoal\]$' buildah inspect --format '{{.OCIv1.Config.Entrypoint}}' "$container"
+expect "image: demo" "^65532.*$told_story" offline unshare --mount-proc buildah run --env "$strict" "$container" -- \
+  sh -c 'id -u && ! command -v java && shoal demo --tokens 24'

@@ -1,0 +1,21 @@
+#!/bin/sh
+# This is bin/shoal of a package. The runtime, the jar and the AOT caches are in ../lib.
+self=$0
+while [ -L "$self" ]; do # /usr/bin/shoal is a link.
+  link=$(readlink "$self")
+  case $link in
+    /*) self=$link ;;
+    *) self=$(dirname "$self")/$link ;;
+  esac
+done
+case $self in */*) ;; *) self=./$self ;; esac
+lib=$(CDPATH='' cd -P -- "${self%/*}/../lib" 2>/dev/null && pwd -P)
+if [ ! -f "$lib/shoal.jar" ]; then
+  echo "shoal: $self has no ../lib beside it. Keep the unpacked folder together, and put a link to bin/shoal on the PATH." >&2
+  exit 1
+fi
+case "${LC_ALL:-${LC_CTYPE:-${LANG:-C}}}" in
+  C | POSIX) export LC_ALL=C.UTF-8 ;; # Without a locale, Java knows no letter beyond ASCII.
+esac
+. "$lib/start.sh"
+start "$lib/runtime/bin/java" "$lib" "$@"
