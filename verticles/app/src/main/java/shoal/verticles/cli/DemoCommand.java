@@ -31,7 +31,7 @@ import shoal.verticles.demo.Demo;
 import shoal.verticles.demo.ExpertsDemo;
 import shoal.verticles.store.ModelSplitter;
 
-/** The whole path on one machine. */
+/** Runs a whole swarm on one machine. */
 @Command(
         name = "demo",
         description = "Start a swarm of processes on this machine, and let it tell a story or answer a question.",
@@ -122,7 +122,7 @@ final class DemoCommand implements Callable<Integer> {
         requireRange("--shards", shards, MAX_NODES);
         requireRange("--tokens", tokens, 1 << 20);
         if (kill && nodes == 1) {
-            throw new ProfileException("--kill needs at least 2 nodes: somebody must take over.");
+            throw new ProfileException("--kill needs at least 2 nodes: one must take over.");
         }
 
         Sampling sampling = samplingOptions.sampling(false);

@@ -13,8 +13,8 @@ import shoal.bridge.library.BaseLibrary;
 import shoal.bridge.library.NativeExec;
 
 /**
- * Starts this program once more with the JVM flags that it needs and that a manifest cannot give: the vector module above all.
- * On Unix by {@code execv}, so that the process id, and with it signals and kill -9, stay right; elsewhere as a child.
+ * Restarts this program with the JVM flags that a manifest cannot give, above all the vector module. On Unix it uses
+ * {@code execv}, which keeps the process id, so signals reach it. Elsewhere it starts a child.
  */
 public final class Relaunch {
     private static final String MARK = "shoal.relaunched";
@@ -24,8 +24,8 @@ public final class Relaunch {
     private static final String ASCII = "ANSI_X3.4-1968";
 
     /**
-     * What is left on the heap is short-lived and small: with little room for it, it is overwritten in the processor's caches, where the
-     * JVM's own choice would walk through 100 MB of memory.
+     * Heap objects are small and short-lived. A small young generation stays in the processor's caches, while the
+     * default one would sweep through 100 MB.
      */
     private static final String YOUNG = "-Xmn16m";
 
@@ -49,9 +49,10 @@ public final class Relaunch {
             "sun.security.provider.DigestBase::implCompressMultiBlock");
 
     /**
-     * Follows {@link #MOVER_FLAGS} where a command needs TLS or SHA-1: without C2, TLS runs at 25 MB/s. The high thresholds keep C2
-     * away from the rest, where it costs more than it gains, so C1 gathers no profiles for it: they cost a seeder a quarter of its processor time. The profiles in the notes were taken without C2, and would hold each
-     * method at C1.
+     * These follow {@link #MOVER_FLAGS} where a command needs TLS or SHA-1: without C2, TLS runs at 25 MB/s. The high
+     * thresholds keep C2 away from all other code, where it costs more than it gains. C1 gathers no profiles, which
+     * would cost a seeder a quarter of its processor time. The profiles in the AOT cache were taken without C2, and
+     * would hold each method at C1.
      */
     static final List<String> WEB_FLAGS = withEarlyIntrinsics(
             "0.00001",
@@ -84,9 +85,9 @@ public final class Relaunch {
             YOUNG);
 
     /**
-     * For commands that only move files: they need no vectors where native code does the hashing, end soon or wait for the network. The
-     * optimising compiler costs them more than it gains (it took half of the processor time of fetching 1 GiB), and so would Netty's
-     * events for the JVM's recorder. What is called by reflection is called a few times, so no code is made for it.
+     * The flags of commands that only move files. These hash in native code, and either end soon or wait for the
+     * network. C2 costs them more than it gains (half of the processor time of fetching 1 GiB), and so do Netty's JFR
+     * events and generated reflection accessors.
      */
     static final List<String> MOVER_FLAGS = List.of(
             "--enable-native-access=ALL-UNNAMED",
@@ -99,8 +100,8 @@ public final class Relaunch {
             "-Dio.netty.jfr.enabled=false");
 
     /**
-     * Follows {@link #FLAGS} for a role that lives for seconds beside others, as in the demo. Such a role ends before C2, or
-     * compiling ahead by the profiles in the notes, would pay.
+     * These follow {@link #FLAGS} for a role that lives for seconds, as in the demo. It ends before C2, or compiling by
+     * the profiles in the AOT cache, would pay.
      */
     private static final List<String> SHORT_LIVED_FLAGS = List.of(
             "-XX:TieredStopAtLevel=1",
@@ -133,13 +134,13 @@ public final class Relaunch {
 
     private static final Set<String> TRANSFERS = Set.of("seed", "fetch", "rehearse");
 
-    /** What the JVM noted of {@code rehearse}: classes that are parsed and linked already. Made by the build, beside the jar. */
+    /** The AOT cache of {@code rehearse}, which the build writes beside the jar. */
     static final String MOVER_NOTES = "shoal.aot";
 
-    /** The same of {@code rehearse-roles}. */
+    /** The AOT cache of {@code rehearse-roles}. */
     static final String ROLE_NOTES = "shoal-roles.aot";
 
-    /** The same of {@code rehearse-roles --short-lived}. Notes fit only a JVM with the same modules. */
+    /** The AOT cache of {@code rehearse-roles --short-lived}. A cache fits only a JVM with the same modules. */
     static final String SHORT_LIVED_NOTES = "shoal-demo.aot";
 
     /** The transport's native libraries, unpacked by the build. */
@@ -173,7 +174,7 @@ public final class Relaunch {
                 .matches("(?s)(seed|torrent|tracker) .*|.*(://|[wW][sS]=|\\.torrent|--public|--peer ).*|.*(?i:btih).*");
     }
 
-    /** What this command is to be started with. */
+    /** Returns the JVM flags for a command. */
     static List<String> flags(Path jar, String[] args) {
         if (List.of(args).equals(List.of("rehearse-roles", "--short-lived"))) {
             return shortLivedFlags(jar);
@@ -188,7 +189,7 @@ public final class Relaunch {
         return flags;
     }
 
-    /** The commands that need no vectors; all do where native code cannot do the hashing. */
+    /** Returns the commands that need no Vector API. Without native hashing, every command needs it. */
     static List<String> light() {
         return BaseLibrary.isInBuild() ? LIGHT : List.of();
     }
@@ -196,7 +197,7 @@ public final class Relaunch {
     static List<String> moverFlags(Path jar) {
         var flags = new ArrayList<>(MOVER_FLAGS);
         if (hasLargePages()) {
-            flags.add("-XX:+UseTransparentHugePages"); // a heap in few pages is there sooner
+            flags.add("-XX:+UseTransparentHugePages"); // A heap in huge pages takes fewer page faults.
         }
         return withNotes(flags, jar, MOVER_NOTES);
     }
@@ -234,7 +235,7 @@ public final class Relaunch {
         return jar == null ? FLAGS : roleFlags(jar);
     }
 
-    /** With what the build laid beside this jar. Where there is nothing of this jar, that is no reason for a word. */
+    /** Adds the AOT cache and the native libraries beside the jar, if they were made of it. */
     private static List<String> withNotes(List<String> needed, Path jar, String name) {
         var flags = new ArrayList<>(needed);
         Path notes = jar.resolveSibling(name);
@@ -257,7 +258,9 @@ public final class Relaunch {
         }
     }
 
-    /** Whether a file was made of this very jar: the JVM itself would run the classes in notes of any other. */
+    /**
+     * Says whether a file was made of this very jar. The JVM itself would run the classes in another jar's AOT cache.
+     */
     private static boolean isOf(Path jar, Path file) {
         try {
             return Files.getLastModifiedTime(file).equals(Files.getLastModifiedTime(jar));
@@ -266,10 +269,7 @@ public final class Relaunch {
         }
     }
 
-    /**
-     * Where the fat jar begins. A process passes here twice, and the first time it should be gone soon: nothing is touched here that the
-     * JVM would have to load at length.
-     */
+    /** The entry point of the jar. A process passes here twice, so the first pass loads as few classes as it can. */
     public static void main(String[] args) {
         if (needsFlags()) {
             Path jar = jar();
@@ -280,14 +280,17 @@ public final class Relaunch {
         Main.main(args);
     }
 
-    /** For another program on this class path, which must hold the jar. Returns if it has the flags, or can't have them. */
+    /**
+     * Relaunches another program whose class path holds the jar. It returns if the flags are set already, or cannot be
+     * set.
+     */
     public static void withFlags(Class<?> main, String[] args) {
         if (needsFlags() && jar() != null) {
             startAgain(FLAGS, System.getProperty("java.class.path"), main, args);
         }
     }
 
-    /** Whether this process is not yet what was started again. */
+    /** Says whether this process still has to be relaunched. */
     private static boolean needsFlags() {
         restoreStandardError();
         if (System.getProperty(MARK) != null) {
@@ -301,7 +304,7 @@ public final class Relaunch {
         return true;
     }
 
-    /** Returns only if that is not possible; then slower kernels are used, and the user is told. */
+    /** Returns only if the relaunch fails. Shoal then uses slower kernels, and tells the user. */
     private static void startAgain(List<String> flags, String classPath, Class<?> main, String[] args) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", isWindows() ? "java.exe" : "java")
@@ -312,7 +315,8 @@ public final class Relaunch {
         command.addAll(
                 program < 0 ? ManagementFactory.getRuntimeMXBean().getInputArguments() : own.subList(0, program));
         command.add("-D" + MARK + "=true");
-        command.addAll(List.of("-cp", classPath, main.getName())); // by -jar it would read the jar's long index twice
+        command.addAll(
+                List.of("-cp", classPath, main.getName())); // With -jar the JVM would read the jar's long index twice.
         command.addAll(program < 0 ? List.of(args) : own.subList(program + 2, own.size()));
         if (isWindows()) {
             runChild(command);
@@ -322,13 +326,14 @@ public final class Relaunch {
     }
 
     /**
-     * What this JVM was started with. The system tells its flags sooner than the JVM's own management, which takes as long as a small
-     * program, and its other words as they were typed: without a locale the JVM knows no letter beyond ASCII.
+     * Returns this JVM's command line. Linux has it much sooner than the management API, and as it was typed: without a
+     * locale, the JVM mangles letters beyond ASCII.
      */
     private static List<String> ownArguments() {
         try {
             String[] words = Files.readString(Path.of("/proc/self/cmdline")).split("\0", -1);
-            return List.of(words).subList(1, words.length - 1); // behind the program's name, and before nothing
+            return List.of(words)
+                    .subList(1, words.length - 1); // The first word is the program, and the last one is empty.
         } catch (IOException notLinux) {
             return List.of(ProcessHandle.current().info().arguments().orElse(new String[0]));
         }
@@ -360,8 +365,8 @@ public final class Relaunch {
     }
 
     /**
-     * While the new JVM boots, standard error leads nowhere where it would greet every user with a warning that the vector module is an
-     * incubator. {@link #restoreStandardError} leads it back.
+     * Hides standard error while the new JVM boots, since it warns that the vector module is an incubator. {@link
+     * #restoreStandardError} restores it.
      */
     private static void replaceProcess(List<String> command) {
         try {
@@ -370,7 +375,7 @@ public final class Relaunch {
                 kept = NativeExec.hideError();
                 command.add(1, "-D" + KEPT_ERROR + "=" + kept);
             }
-            if (ASCII.equals(System.getProperty("sun.jnu.encoding"))) { // there is no locale, as in a container
+            if (ASCII.equals(System.getProperty("sun.jnu.encoding"))) { // There is no locale, as in a container.
                 command.addAll(0, List.of("/usr/bin/env", "LC_ALL=C.UTF-8"));
             }
             try {

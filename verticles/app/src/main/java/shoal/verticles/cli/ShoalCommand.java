@@ -53,7 +53,7 @@ import shoal.verticles.cli.swarm.VerifyCommand;
         mixinStandardHelpOptions = true,
         versionProvider = Version.class)
 final class ShoalCommand implements Runnable {
-    /** By the names that stand in their annotations; in the order in which they are listed. */
+    /** The commands, by the names in their annotations, in the order of the help. */
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
             entry("up", UpCommand.class),
             entry("join", JoinCommand.class),

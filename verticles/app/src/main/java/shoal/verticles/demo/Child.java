@@ -54,7 +54,7 @@ final class Child {
                 }
             }
         } catch (IOException closed) {
-            // the process is gone; its exit is seen by whoever watches it
+            // The process is gone; its exit handler reports that.
         }
     }
 

@@ -83,7 +83,7 @@ public final class Demo {
 
     /** What the demo needs of the rest of the program. */
     public interface Tools {
-        /** The command that starts this program; a process that computes needs the better compiler. */
+        /** Returns the command that starts this program. A process that computes may need C2. */
         List<String> command(boolean computes);
 
         /** Splits the model into shards and a vocabulary file in the directory. */
@@ -135,7 +135,7 @@ public final class Demo {
                 () -> tools.generate(model, options.prompt().text(), options.tokens(), options.sampling()));
         reference.whenComplete((_, failure) -> {
             if (failure != null) {
-                swarm.fail(failure); // what one process refuses, the swarm need not be asked
+                swarm.fail(failure); // If a single process refuses the request, the swarm would too.
             }
         });
         for (Child node : nodes) {
@@ -229,7 +229,7 @@ public final class Demo {
         return new Arrived(size, nodes, bytes.getOrDefault("rendezvous", 0L), bytes.getOrDefault("peers", 0L));
     }
 
-    /** A piece of the answer. With --kill, a stage dies when a third of it is there. */
+    /** Takes a piece of the answer. With --kill, it kills a stage after a third of the answer. */
     private void hear(String piece) {
         if (seeder != null && atFirstToken == null) {
             atFirstToken = arrived(seeder.size());
@@ -302,7 +302,7 @@ public final class Demo {
     private void step(Child child, int number, String text) {
         boolean isNodesOwn = number <= 2 || number >= 6 && number <= 17;
         if (isNodesOwn && !child.name().startsWith("node")) {
-            return; // the coordinator fetches its vocabulary file the same way
+            return; // The coordinator fetches its vocabulary file the same way.
         }
         synchronized (stepsSeen) {
             if (number < 1 || number >= stepsSeen.length || stepsSeen[number]) {

@@ -18,8 +18,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * The folder that one demo's processes live in, under the one for temporary files. It names the processes that it belongs to:
- * the demo itself while it runs, the swarm's when that is kept. So a later demo can tell what a killed one left behind.
+ * The temporary folder of one demo's processes. It records its owners: the demo while it runs, or the swarm's processes
+ * if that is kept. So a later demo can find what a killed one left behind.
  */
 final class DemoFolder {
     private static final String PREFIX = "shoal-demo-";
@@ -73,11 +73,11 @@ final class DemoFolder {
             files.sorted(Comparator.reverseOrder())
                     .forEach(file -> file.toFile().delete());
         } catch (IOException gone) {
-            // nothing left to delete
+            // Nothing is left to delete.
         }
     }
 
-    /** Those of this user that say what they belong to: the place for temporary files is everybody's. */
+    /** Returns this user's demo folders that record their owners. All users share the temporary directory. */
     private static List<DemoFolder> all(Path temporary) throws IOException {
         UserPrincipal user = currentUser(temporary);
         var folders = new ArrayList<DemoFolder>();

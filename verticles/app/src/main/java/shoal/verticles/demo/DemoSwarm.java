@@ -73,7 +73,8 @@ final class DemoSwarm {
             try {
                 Runtime.getRuntime().removeShutdownHook(atExit);
             } catch (IllegalStateException shuttingDown) {
-                Thread.sleep(Long.MAX_VALUE); // until the JVM is gone: who ended it needs no word of what that broke
+                // A user who stopped the demo needs no report of the failures that follow.
+                Thread.sleep(Long.MAX_VALUE);
             }
         }
     }

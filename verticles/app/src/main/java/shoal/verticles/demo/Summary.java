@@ -10,10 +10,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.client.GenerateClient;
 
 /**
- * What came of a demo, for people and for programs.
+ * The result of a demo, as text and as JSON.
  *
  * @param identical whether one process gave the same answer
- * @param bytes how many came from which kind of source
+ * @param bytes how many came from each kind of source
  * @param victim the stage that was killed in the middle
  * @param arrived null unless the model came from a magnet link
  */
@@ -41,7 +41,7 @@ record Summary(
         }
     }
 
-    /** For people, line by line. */
+    /** Returns the summary as lines of text. */
     List<String> lines() {
         var lines = new ArrayList<String>();
         lines.add(String.format(
@@ -78,7 +78,7 @@ record Summary(
     }
 
     /**
-     * For programs.
+     * Returns the summary for JSON.
      *
      * @param api where the swarm answers over HTTP, if it stays
      */

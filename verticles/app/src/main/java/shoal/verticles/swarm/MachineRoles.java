@@ -60,7 +60,7 @@ final class MachineRoles implements AutoCloseable {
         return started;
     }
 
-    /** @param listener gets the node's bus before anybody can give it work */
+    /** @param listener gets the node's bus before the node can be given work */
     RoleProcess startNode(Consumer<ProfileReader> keys, Consumer<CommandBus> listener)
             throws IOException, InterruptedException {
         return start(Role.NODE, NODE_STORE, settings.nodePort(book.machine()), keys, listener);
@@ -144,7 +144,7 @@ final class MachineRoles implements AutoCloseable {
                 .limit(Peers.MAX_RELAYS);
     }
 
-    /** The named relays, the owner's rendezvous, and the members that anybody can reach. */
+    /** Returns the named relays, the owner's rendezvous, and the members with public addresses. */
     private List<Endpoint> relays(Role role) {
         Roster roster = book.roster();
         Stream<Endpoint> owner = !book.isOwner()

@@ -32,9 +32,9 @@ public final class MemberMachine implements AutoCloseable {
     }
 
     /**
-     * @param listener gets the node's bus before anybody can give it work
+     * @param listener gets the node's bus before the node can be given work
      * @param mirrored is told when the machine has the whole models, if it is to fetch them
-     * @return the page's address, or null on a machine that may not ask
+     * @return the page's address, or null on a machine that may not send requests
      */
     public @Nullable String start(Consumer<CommandBus> listener, Runnable mirrored)
             throws IOException, InterruptedException {
@@ -62,7 +62,7 @@ public final class MemberMachine implements AutoCloseable {
         return node != null && node.holdsLayers();
     }
 
-    /** The standby stands in for the rendezvous too, so it is everybody's last bootstrap. */
+    /** The standby also replaces the rendezvous, so it is each role's last bootstrap. */
     private List<String> bootstraps(Stream<NodeId> first) {
         Stream<NodeId> standby =
                 book.roster().standby().map(Member::id).filter(id -> !id.equals(book.machine())).stream();

@@ -64,7 +64,7 @@ public final class Orders implements AutoCloseable {
         }
     }
 
-    /** A refusal begins with the role and address of who refuses, which tell the user nothing here. */
+    /** Strips the role and address of the refusing peer, which tell the user nothing here. */
     static String withoutSender(PeerRefusedException refused) {
         return String.valueOf(refused.getMessage()).replaceFirst("^\\w+ [0-9a-f]{8} .*?: (?=\\D)", "");
     }

@@ -41,7 +41,7 @@ public final class OwnerMachine implements AutoCloseable {
 
     private static final int MEASURED_TOKENS = 48;
 
-    /** The coordinator has so long to place layers here, before the rest of an arriving model is asked for. */
+    /** The coordinator gets this long to place layers here, before the rest of an arriving model is fetched. */
     private static final Duration LAYERS_FIRST = Duration.ofSeconds(3);
 
     private final MachineSettings settings;

@@ -65,7 +65,7 @@ public final class SwarmView {
         return json;
     }
 
-    /** The roster, who is there, and what the coordinators say. It may be called from any thread. */
+    /** Returns the roster, the members that are online, and what the coordinators report. Any thread may call it. */
     public Future<ObjectNode> status() {
         return onLoop(() -> {
             ObjectNode json = roster(book).put("page", page);

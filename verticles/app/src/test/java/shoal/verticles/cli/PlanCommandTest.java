@@ -147,7 +147,7 @@ class PlanCommandTest {
         assertEquals(1, run("verify"));
         String said = err.toString(StandardCharsets.UTF_8);
         assertTrue(said.contains("name a running swarm with --at URL or --bootstrap HOST:PORT, or a model"), said);
-        assertTrue(said.contains("nobody answers at http://127.0.0.1:1"), said);
+        assertTrue(said.contains("no coordinator answers at http://127.0.0.1:1"), said);
         assertTrue(said.contains("--sequences is 65537, allowed are 0..65536"), said);
         assertTrue(said.contains("somewhere") && said.contains("70000"), said);
         assertEquals(8, said.strip().lines().count(), said);

@@ -13,8 +13,8 @@ import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets the log go to standard error, as Logback asks each time that a process starts. Said in Java: to read it from a file takes a JVM 700
- * classes more. Who names a file with {@code -Dlogback.configurationFile} gets what stands there.
+ * Configures Logback to write to standard error. It is code, because reading an XML file loads 700 more classes. A file
+ * that {@code -Dlogback.configurationFile} names takes precedence.
  */
 public final class ConsoleLog extends ContextAwareBase implements Configurator {
     /** The property that tells which level the user has asked for. */
@@ -41,7 +41,7 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
     }
 
-    /** Sets the level of Shoal's own log; libraries speak from debug on. */
+    /** Sets the level of Shoal's own log. Libraries log only from debug on. */
     public static void setLevel(String level) {
         ((Logger) LoggerFactory.getLogger("shoal")).setLevel(Level.toLevel(level));
         boolean deep = List.of("debug", "trace").contains(level);

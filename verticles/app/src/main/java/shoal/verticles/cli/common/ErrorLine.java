@@ -28,8 +28,10 @@ public final class ErrorLine {
             message = told.getClass().getSimpleName() + " (run with --log-level debug for its origin)";
         }
         String line = message.lines().findFirst().orElse(message).strip();
-        line = line.startsWith("Error: ") ? line.substring("Error: ".length()) : line; // picocli's, of groups
-        line = line.replace("option option ", "option "); // picocli's, of options that are a map
+        line = line.startsWith("Error: ")
+                ? line.substring("Error: ".length())
+                : line; // Picocli writes this prefix for groups of options.
+        line = line.replace("option option ", "option "); // Picocli writes this for options that are a map.
         line = line.replaceFirst("^Unmatched arguments? (at|from) index \\d+: ", "not understood: ");
         line = printable(InvitationCode.redact(line));
         return line.endsWith(".") || line.endsWith("?") ? line : line + ".";

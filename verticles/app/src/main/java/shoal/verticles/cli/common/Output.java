@@ -8,7 +8,7 @@ import java.io.PrintStream;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Standard output that knows why it could not be written: a {@link PrintStream} tells only that, and only who asks. */
+/** Standard output that remembers why a write failed. A {@link PrintStream} only sets a flag. */
 public final class Output extends FileOutputStream {
     private static final int BUFFER_BYTES = 8192;
 
@@ -18,7 +18,7 @@ public final class Output extends FileOutputStream {
         super(FileDescriptor.out);
     }
 
-    /** Nobody gets what a command prints, so it need not go on. {@link #end} says why. */
+    /** The output has no reader any more, so the command can stop. {@link #end} says why. */
     public static final class Lost extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
@@ -49,8 +49,8 @@ public final class Output extends FileOutputStream {
     }
 
     /**
-     * Writes what is left. What was lost makes a failure of a success, in one line; where a reader has gone, as {@code head} does, it is
-     * quiet, as programs are that end by SIGPIPE.
+     * Flushes the output. Lost output turns a success into a failure with one line. If the reader has gone, as {@code
+     * head} does, it ends quietly like a program that gets SIGPIPE.
      *
      * @return the exit code
      */

@@ -9,17 +9,17 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * How far a transfer is, for a reader: with JSON one line a second on standard output; else, on a terminal, a bar on standard error
- * that fits into 80 columns. Safe for several threads.
+ * Shows a transfer's progress: as one JSON line a second on standard output, or on a terminal as a bar of 80 columns on
+ * standard error. It is safe for several threads.
  */
 public final class TransferProgress {
-    /** A line of so many columns is not broken on a terminal of 80. */
+    /** A line of this length does not wrap on a terminal of 80 columns. */
     static final int COLUMNS = 79;
 
     private static final int NAME_COLUMNS = 24;
     private static final int CELLS = 16;
     private static final int MAX_DAYS = 999;
-    /** What is too long for a narrow terminal is cut, not wrapped: wrapped lines cannot be written over (DECAWM of the VT100). */
+    /** This turns wrapping off (DECAWM of the VT100), because wrapped lines cannot be redrawn. */
     private static final String CUT = "\u001b[?7l";
 
     private static final String WRAP = "\u001b[?7h";
@@ -34,7 +34,7 @@ public final class TransferProgress {
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
     private long toldNanos = Long.MIN_VALUE;
     private @Nullable String name;
-    /** Tells once more what was told last; null if there is no more to come. */
+    /** Redraws the last report; it is null after the last one. */
     private @Nullable Runnable again;
 
     private boolean beats;
@@ -48,7 +48,7 @@ public final class TransferProgress {
         if (drawing && !json) {
             Runtime.getRuntime()
                     .addShutdownHook(
-                            new Thread(this::end)); // Ctrl-C: the shell's prompt is not to stand behind the bar
+                            new Thread(this::end)); // After Ctrl-C, the shell's prompt must start on a new line.
         }
     }
 
@@ -56,14 +56,14 @@ public final class TransferProgress {
         return (System.nanoTime() - startNanos) / 1e9;
     }
 
-    /** What a reader at a terminal is to know as long as nothing comes. */
+    /** Shows a status on a terminal while no data arrives. */
     public synchronized void tellIfIdle(String line) {
         if (toldNanos == Long.MIN_VALUE) {
             remark(line);
         }
     }
 
-    /** A line for a reader at a terminal. */
+    /** Prints a line, on a terminal only. */
     public synchronized void remark(String line) {
         if (drawing && !json && !ended) {
             System.err.println(line);
@@ -116,7 +116,7 @@ public final class TransferProgress {
         }
     }
 
-    /** What stands still is not to look as if it ran. */
+    /** Redraws periodically, so that a stalled transfer looks stalled. */
     private synchronized void beat() {
         try {
             while (true) {
@@ -132,7 +132,7 @@ public final class TransferProgress {
         }
     }
 
-    /** Bytes per second of late: a transfer that stands still is not told to end soon. */
+    /** Returns the recent rate in bytes per second, so that a stalled transfer promises no early end. */
     private double rate(long now, long done) {
         samples.add(new Sample(now, done));
         while (samples.size() > 2 && now - samples.getFirst().nanos > RATE_NANOS) {
@@ -183,13 +183,13 @@ public final class TransferProgress {
                 : String.format(Locale.ROOT, "%d:%02d:%02d left", seconds / 3600, seconds / 60 % 60, seconds % 60);
     }
 
-    /** Nothing is drawn any more. */
+    /** Stops drawing. */
     private synchronized void end() {
         ended = true;
         endLine();
     }
 
-    /** Nothing more is told of this file, and the next thing that is written begins a line of its own. */
+    /** Ends this file's line, so that the next output starts on a new one. */
     public synchronized void endLine() {
         name = null;
         again = null;

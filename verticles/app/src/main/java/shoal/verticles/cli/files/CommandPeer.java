@@ -31,15 +31,19 @@ import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ShardStore;
 
-/** What a command needs that moves files and belongs to no cluster: an endpoint with a key of its own, a store, a local bus. */
+/**
+ * The parts that a transfer command needs outside any cluster: an endpoint with its own key, a store and a local bus.
+ */
 public final class CommandPeer implements AutoCloseable {
-    /** Tasks go round among all that there are: with few of them their stacks stay in the caches. */
+    /** Tasks rotate among all workers, so with few of them their stacks stay in the caches. */
     private static final int WORKERS = Math.max(4, 2 * Runtime.getRuntime().availableProcessors());
 
-    /** Where no store is opened any more once the process ends: it would put back what is deleted then. */
+    /**
+     * The temporary directories. No store is opened in them during shutdown, because it would recreate deleted files.
+     */
     private static final Set<Path> PASSING = ConcurrentHashMap.newKeySet();
 
-    /** A key that nobody has yet. */
+    /** A key that was generated ahead, and that no peer has taken yet. */
     private static final AtomicReference<@Nullable CompletableFuture<Identity>> BEGUN = new AtomicReference<>();
 
     final Vertx vertx;
@@ -57,11 +61,11 @@ public final class CommandPeer implements AutoCloseable {
     }
 
     /**
-     * Opens it all, blocking.
+     * Opens the peer, and blocks meanwhile.
      *
-     * @param bind where to listen, null for who only asks
-     * @param secretFile of the cluster that is asked or served, null if it has none
-     * @param settings what the profile says beside the store's directory
+     * @param bind where to listen; null for a client only
+     * @param secretFile the secret of the cluster, or null if it has none
+     * @param settings the profile, apart from the store's directory
      */
     static CommandPeer open(
             Path storeDirectory, @Nullable Endpoint bind, @Nullable Path secretFile, ProfileReader settings)
@@ -78,17 +82,17 @@ public final class CommandPeer implements AutoCloseable {
         return open(storeDirectory, bind, secretFile, reader);
     }
 
-    /** For who only asks, and is known to others by a key that lasts. */
+    /** Opens a client that peers know by a lasting key. */
     static CommandPeer open(Path storeDirectory, @Nullable Path secretFile, Identity identity) throws IOException {
         return open(storeDirectory, null, secretFile, new ProfileReader(), CompletableFuture.completedFuture(identity));
     }
 
-    /** A new directory for a store that goes when the process ends, by a signal too. */
+    /** Makes a temporary directory that is deleted when the process ends, also by a signal. */
     static Path passingDirectory(String prefix) throws IOException {
         return passingDirectory(Path.of(System.getProperty("java.io.tmpdir")), prefix);
     }
 
-    /** The same below a directory. */
+    /** Makes a temporary directory below a parent. */
     public static Path passingDirectory(Path parent, String prefix) throws IOException {
         return LibraryLoading.toItsEnd(() -> {
             Path directory = Files.createTempDirectory(parent, prefix);
@@ -112,19 +116,19 @@ public final class CommandPeer implements AutoCloseable {
     }
 
     /**
-     * Begins, beside the caller, what takes a JVM that has just started as long as all else: a key, the transport's native library, the
-     * choice of a hasher.
+     * Starts the slowest parts of a cold start in the background: generating a key, loading the transport's native
+     * library, and choosing a hasher.
      */
     public static void beginBeforehand() {
         BEGUN.set(CompletableFuture.supplyAsync(Identity::create, CommandPeer::beside));
         beside(() -> {
-            NativeQuic.whyUnavailable(); // told when an endpoint is opened
+            NativeQuic.whyUnavailable(); // The failure is reported when an endpoint is opened.
             BlockHashers.best();
         });
     }
 
     private static CompletableFuture<Identity> newIdentity() {
-        CompletableFuture<Identity> begun = BEGUN.getAndSet(null); // two peers are never one
+        CompletableFuture<Identity> begun = BEGUN.getAndSet(null); // Two peers must not share a key.
         return begun != null ? begun : CompletableFuture.supplyAsync(Identity::create, CommandPeer::beside);
     }
 
@@ -178,8 +182,8 @@ public final class CommandPeer implements AutoCloseable {
     }
 
     /**
-     * On the transport's own event loop: what a verticle does for a frame takes less than to wake another thread for it, and who only moves
-     * files has nothing else for that thread to do.
+     * Deploys a verticle on the transport's event loop. Handling a frame costs less than waking another thread, and a
+     * transfer has no other work for that loop.
      */
     Future<String> deploy(Deployable verticle) {
         return vertx.deployVerticle(endpoint.beside(verticle));

@@ -63,20 +63,20 @@ import tools.jackson.databind.json.JsonMapper;
 /** Gets one file from peers whose addresses are given. */
 @Command(
         name = "fetch",
-        description = "Fetch a file from peers, verify every piece, and go on where an earlier fetch stopped.",
+        description = "Fetch a file from peers, verify every piece, and resume an interrupted fetch.",
         mixinStandardHelpOptions = true)
 public final class FetchCommand implements Callable<Integer> {
     private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "localhost");
-    /** As many as torrent.webSeeds takes. */
+    /** This is the limit of torrent.webSeeds. */
     static final int MAX_WEB_SEEDS = 32;
 
     private static final String BY_SHA1 = " by SHA-1 alone";
     private static final int STALL_SECONDS = 120;
     private static final Duration PATIENCE = Duration.ofSeconds(10);
-    /** So long nothing need be said of who has not answered yet. */
+    /** A peer that has not answered is reported only after this time. */
     static final long QUIET_MILLIS = 5_000;
 
-    /** For others it stays one in so many parts of the time that it took itself. */
+    /** After a download, the command seeds for this fraction (1/N) of the time that the download took. */
     private static final int STAYS_ONE_IN = 10;
 
     private static final long MOST_STAYING_MILLIS = 10_000;
@@ -150,7 +150,7 @@ public final class FetchCommand implements Callable<Integer> {
     @Option(
             names = "--torrent",
             paramLabel = "FILE",
-            description = "The file's .torrent, where nobody can be asked for what stands in it.")
+            description = "The file's .torrent, for when no peer can send its metadata.")
     private @Nullable Path torrent;
 
     @Option(
@@ -176,7 +176,7 @@ public final class FetchCommand implements Callable<Integer> {
 
     record Target(Hash256 hash, @Nullable String name) {}
 
-    /** An option takes words as long as these convert: what is to be fetched may stand behind them. */
+    /** An option consumes arguments only while they convert, so the name of the file may follow the addresses. */
     private static final class PeerAddress implements ITypeConverter<Endpoint> {
         @Override
         public Endpoint convert(String text) {
@@ -237,7 +237,7 @@ public final class FetchCommand implements Callable<Integer> {
         Files.createDirectories(out);
         try (CommandPeer peer = CommandPeer.open(out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
             Target target = link != null ? target(link) : target(peer, origins);
-            // Perhaps the file is there already, and nobody need be asked.
+            // The file may be there already, and then no peer is asked.
             if (target != null && target.name != null && link != null) {
                 peer.store.adoptIfSame(out.resolve(target.name), new InfoHash(target.hash));
             } else if (target != null && target.name != null) {
@@ -250,15 +250,16 @@ public final class FetchCommand implements Callable<Integer> {
                             now.verifiedBytes(),
                             now.size(),
                             Local.Source.named(now.bytesBySource())));
-            ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // its list of files is none here
+            ConsoleLog.onlyWarnings(
+                    PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
             ConsoleLog.onlyWarnings(TorrentVerticle.class.getPackageName());
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
-            var serving = new ArrayList<>(
-                    List.of(Blocking.await(peer.deploy(server)))); // what is here is given to others who fetch it too
+            var serving = new ArrayList<>(List.of(Blocking.await(
+                    peer.deploy(server)))); // The pieces that have arrived are served to other downloaders.
             Blocking.await(peer.deploy(new PieceFetcherVerticle(
                     peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
-            if (lookIn.isEmpty()) { // else it may be busy with what is here
-                String idle = "Nobody has given anything of it yet. It is tried for " + stallSeconds
+            if (lookIn.isEmpty()) { // Otherwise the fetcher may be busy verifying local data.
+                String idle = "No source has sent any data yet. Shoal tries for " + stallSeconds
                         + " s in all; Ctrl-C ends it.";
                 peer.vertx.setTimer(QUIET_MILLIS, _ -> progress.tellIfIdle(idle));
             }
@@ -282,7 +283,7 @@ public final class FetchCommand implements Callable<Integer> {
             double seconds = progress.seconds();
             handOn(peer.vertx, server, seconds, progress);
             serving.forEach(
-                    id -> Blocking.await(peer.undeploy(id))); // They would look for pieces where the file no longer is.
+                    id -> Blocking.await(peer.undeploy(id))); // Peers would ask for pieces of a file that has moved.
             for (Fetched each : fetched) {
                 StoredFile stored = peer.store.find(each.result.piecesRoot()).orElseThrow();
                 Path path = stored.isWhole() ? place(peer, stored, each.name) : each.result.path();
@@ -331,7 +332,7 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private String nobodyNamed(@Nullable TorrentLink link) {
-        String named = "nobody is named to ask. Pass --from HOST:PORT.";
+        String named = "no source is named. Pass --from HOST:PORT.";
         if (link == null) {
             return named;
         }
@@ -384,7 +385,7 @@ public final class FetchCommand implements Callable<Integer> {
                         .withChoice(magnet.choice());
     }
 
-    /** @param typed the addresses that get the token; those inside a link or a torrent were chosen by somebody else */
+    /** @param typed the addresses that get the token; those inside a link or a torrent were not chosen by the user */
     private WebClient webClient(List<URI> typed) throws IOException {
         Tokens tokens = new HubToken(System.getenv());
         if (tokenFile != null) {
@@ -402,7 +403,7 @@ public final class FetchCommand implements Callable<Integer> {
         return new WebClient(System.getenv(), tokens);
     }
 
-    /** What stands in a profile by default is right, and need not be checked. */
+    /** Builds the profile. Defaults are valid, so only the options that were given are checked. */
     private ProfileReader settings(List<String> servers) {
         var settings = new ProfileReader();
         if (stallSeconds != STALL_SECONDS) {
@@ -467,7 +468,10 @@ public final class FetchCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    /** Others who fetch the same would have to get from its seeder once more what only this machine has: it stays for them a little. */
+    /**
+     * Seeds for a short time after the download, or other downloaders would fetch this machine's pieces from the seeder
+     * again.
+     */
     private static void handOn(Vertx vertx, PieceServerVerticle server, double seconds, TransferProgress progress) {
         long mostMillis = Math.clamp((long) (seconds * 1000 / STAYS_ONE_IN), 1, MOST_STAYING_MILLIS);
         Future<?> alone = server.untilAlone(mostMillis);
@@ -501,13 +505,13 @@ public final class FetchCommand implements Callable<Integer> {
         }
     }
 
-    /** Any free port, so that others who fetch the file can ask for pieces; on loopback if all who are asked are there. */
+    /** Returns any free port, so that other downloaders can ask for pieces. It is on loopback if all sources are. */
     private Endpoint listenAt(Set<Endpoint> origins) {
         boolean near = !swarm.isPublic() && origins.stream().allMatch(origin -> LOOPBACK.contains(origin.host()));
         return new Endpoint(near ? "127.0.0.1" : "0.0.0.0", 0);
     }
 
-    /** Reads what is wanted; a name is asked of the peers. */
+    /** Parses the target. A name is resolved by asking the peers. */
     private Target target(CommandPeer peer, Set<Endpoint> origins) {
         String hash = LinkText.clean(what).toLowerCase(Locale.ROOT);
         if (hash.matches("[0-9a-f]{64}")) {
@@ -539,25 +543,28 @@ public final class FetchCommand implements Callable<Integer> {
         }
         throw new MalformedException(
                 found.isEmpty()
-                        ? "nobody who was asked has a file named '" + what + "'. "
+                        ? "none of the peers has a file named '" + what + "'. "
                                 + (names.isEmpty() ? String.join(" ", refusals) : "There are " + names + ".")
                         : "'" + what + "' is the name of " + found.size() + " files; name one by its info-hash: "
                                 + found);
     }
 
-    /** Moves the file out of the store, to where the user wants it. Nobody waits for the disk, and no note claims that it is there. */
+    /**
+     * Moves the file from the store to its destination. It does not wait for the disk, and leaves no record of the file
+     * in the store.
+     */
     private Path place(CommandPeer peer, StoredFile file, String name) throws IOException {
         Path fetched = file.path();
         Path own = out.resolve(file.metainfo().name());
         if (Files.exists(own) && Files.isSameFile(own, fetched)) {
-            return own; // it was there before; a magnet link may have called it something else
+            return own; // The file existed already; a magnet link may have given it another name.
         }
         boolean ours = fetched.startsWith(peer.store.shardsDirectory());
         Path target = out.resolve(ours ? String.valueOf(fetched.getFileName()) : name);
         if (Files.exists(target)
                 && Files.size(target) == file.metainfo().length()
                 && peer.store.adopt(target).piecesRoot().equals(file.piecesRoot())) {
-            if (ours) { // it has come there meanwhile
+            if (ours) { // The file has appeared there meanwhile.
                 Files.delete(fetched);
             }
             return target;

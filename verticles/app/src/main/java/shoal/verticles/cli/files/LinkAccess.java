@@ -67,7 +67,7 @@ public final class LinkAccess {
         granted = answer != null && answer.strip().matches("(?i)y|yes");
         if (!granted) {
             throw new ProfileException(
-                    "nobody was contacted. To fetch it in private, add &x.pe=HOST:PORT or &ws=URL to the link.");
+                    "no tracker or peer was contacted. To fetch it in private, add &x.pe=HOST:PORT or &ws=URL to the link.");
         }
     }
 }

@@ -19,7 +19,7 @@ import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.WebPart;
 import tools.jackson.databind.json.JsonMapper;
 
-/** What this machine holds. */
+/** Lists the files of a store. */
 @Command(
         name = "ls",
         description = "List what a store holds: how much of each file, whether it is pinned, and what uses it.",

@@ -39,7 +39,9 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
     private final BitSet held;
     private List<WishList.Run> awaited = List.of();
 
-    /** When this run is here, the wishes are renewed; null while the download knows all of them. */
+    /**
+     * When this run of pieces has arrived, the priorities are renewed. It is null while the download knows all of them.
+     */
     private WishList.@Nullable Run renewal;
 
     private @Nullable String failure;
@@ -163,7 +165,7 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
         }
     }
 
-    /** The latest wish goes first, so the least urgent one is sent first. */
+    /** The download serves the latest wish first, so the least urgent one is sent first. */
     private synchronized void wish() {
         List<WishList.Run> runs = wishes.next(awaited, held);
         renewal = runs.size() < WishList.MAX_RUNS ? null : runs.get(WishList.MAX_RUNS / 4);

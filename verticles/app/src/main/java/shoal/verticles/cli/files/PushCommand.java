@@ -25,7 +25,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** Uploads files to a rendezvous. */
 @Command(
         name = "push",
-        description = "Upload files to a rendezvous that allows it, verified; goes on where an earlier push stopped.",
+        description = "Upload files to a rendezvous that allows it, and resume an interrupted push.",
         mixinStandardHelpOptions = true)
 public final class PushCommand implements Callable<Integer> {
     @Parameters(arity = "0..*", paramLabel = "FILES", description = "Files to upload, one after another.")

@@ -14,12 +14,12 @@ import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Fetches a file from itself, so that a JVM that takes notes ({@code -XX:AOTCacheOutput}) sees what seeding and fetching need. The
- * build runs it; {@code Relaunch} hands the notes to those commands.
+ * Fetches a file from itself, as the training run for the transfers' AOT cache ({@code -XX:AOTCacheOutput}). The build
+ * runs it, and {@code Relaunch} gives the cache to those commands.
  */
 @Command(name = "rehearse", hidden = true, description = "Fetch a file from this process itself.")
 public final class RehearseCommand implements Callable<Integer> {
-    /** Enough that the JVM compiles, and so notes, what a transfer runs often. */
+    /** This is large enough for the JVM to compile, and so to record, a transfer's hot code. */
     private static final long SIZE = 256L << 20;
 
     @Override

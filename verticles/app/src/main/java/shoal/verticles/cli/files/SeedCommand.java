@@ -31,10 +31,10 @@ import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.TorrentVerticle;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Hands out files where they lie, until it is stopped. */
+/** Seeds files in place until it is stopped. */
 @Command(
         name = "seed",
-        description = "Hand out files to whoever asks for them, until this is stopped.",
+        description = "Seed files to any peer that asks, until this is stopped.",
         mixinStandardHelpOptions = true)
 public final class SeedCommand implements Callable<Integer> {
     @Parameters(arity = "1..*", paramLabel = "FILES", description = "Files to hand out, unchanged and where they lie.")
@@ -108,7 +108,7 @@ public final class SeedCommand implements Callable<Integer> {
         CommandPeer peer = CommandPeer.open(store, bind, secretFile, settings);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> Blocking.await(peer.endpoint.close())));
         List<StoredFile> seeded = adopt(peer, files);
-        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // all that they tell is printed here
+        ConsoleLog.onlyWarnings(PieceServerVerticle.class.getPackageName()); // This command prints their events itself.
         ConsoleLog.onlyWarnings(FileServerVerticle.class.getPackageName());
         var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files);
         Blocking.await(peer.deploy(server));
@@ -123,7 +123,7 @@ public final class SeedCommand implements Callable<Integer> {
             String deployed = Blocking.await(peer.deploy(torrents));
             Runtime.getRuntime()
                     .addShutdownHook(new Thread(
-                            () -> Blocking.await(peer.undeploy(deployed)))); // It takes leave of the trackers.
+                            () -> Blocking.await(peer.undeploy(deployed)))); // It sends the trackers its stopped event.
             for (StoredFile file : seeded) {
                 Blocking.await(peer.bus.ask(
                         Addresses.LINK_OF, file.metainfo().infoHash().hash()));
@@ -159,7 +159,7 @@ public final class SeedCommand implements Callable<Integer> {
             peer.vertx.setPeriodic(1_000, _ -> uploads.tell());
             Runtime.getRuntime().addShutdownHook(new Thread(uploads::tell));
         }
-        new CountDownLatch(1).await(); // until a signal
+        new CountDownLatch(1).await(); // A signal ends the wait.
         return CommandLine.ExitCode.OK;
     }
 
@@ -180,11 +180,11 @@ public final class SeedCommand implements Callable<Integer> {
         var seeded = new ArrayList<StoredFile>();
         for (Path file : files) {
             var hashing = new ProgressLine("hashing " + file);
-            hashing.bytes(Files.size(file)); // all of it by several threads, which tell nothing in between
+            hashing.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
             seeded.add(peer.store.adopt(file));
             hashing.end();
         }
-        peer.store.keepOnly(seeded); // others that it remembers are not meant
+        peer.store.keepOnly(seeded); // The store may remember files of earlier runs, which must not be seeded.
         return seeded;
     }
 
@@ -206,7 +206,7 @@ public final class SeedCommand implements Callable<Integer> {
         }
     }
 
-    /** A file that is changed is handed out under its new hash, one that is deleted no longer: each time a line. */
+    /** Prints a line when a file changes and is seeded under its new hash, or is deleted. */
     private void tellChanges(CommandPeer peer, SeededLinks links) {
         peer.bus.listen(Addresses.FILE_SEEDED, file -> {
             if (json) {

@@ -101,7 +101,7 @@ public final class TorrentCommand implements Callable<Integer> {
             throw new IOException(file + " is no file. Name a single file; a directory is shared file by file.");
         }
         var progress = new ProgressLine("hashing " + file);
-        progress.bytes(Files.size(file)); // all of it by several threads, which tell nothing in between
+        progress.bytes(Files.size(file)); // Several threads hash the file, and report no progress.
         try {
             return new FileHasher(BlockHashers.best()).hash(file);
         } finally {

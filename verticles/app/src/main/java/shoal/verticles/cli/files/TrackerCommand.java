@@ -24,14 +24,13 @@ import shoal.verticles.torrent.TorrentVerticle;
 /** Runs a tracker until it is stopped, and seeds files there. It belongs to no cluster. */
 @Command(
         name = "tracker",
-        description =
-                "Be the tracker at which browser tabs and torrent clients find each other, and their first seeder.",
+        description = "Run a tracker for browser tabs and torrent clients, and seed files to them.",
         mixinStandardHelpOptions = true)
 public final class TrackerCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..*",
             paramLabel = "FILES",
-            description = "Files to seed to whoever comes to this tracker with their link.")
+            description = "Files to seed to the peers that announce their link to this tracker.")
     private List<Path> named = List.of();
 
     @Option(

@@ -34,11 +34,11 @@ import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
 /**
- * A file from a plain web server, of which nothing is known but the address: one stream, hashed as it comes, taken up where it
- * stopped (If-Range, RFC 9110 section 13.1.5). What it is, nobody but the server says; its hash tells others.
+ * Downloads a file from a plain web server, given only its address. It uses one stream, hashes it as it arrives, and
+ * resumes with If-Range (RFC 9110 section 13.1.5). No hash is known beforehand, so the server is trusted.
  */
 final class WebDownload {
-    /** With a server that sends nothing. */
+    /** A server that sends nothing for this long is given up. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private static final Pattern HUB_VIEW = Pattern.compile("/(blob|raw)/");
@@ -50,10 +50,10 @@ final class WebDownload {
     private final long bytesPerSecond;
 
     /**
-     * What came.
+     * The result of a download.
      *
-     * @param http bytes that travelled
-     * @param local bytes that an earlier attempt had left
+     * @param http the bytes that were downloaded
+     * @param local the bytes that an earlier attempt had left
      */
     record Done(Path path, Metainfo metainfo, long http, long local) {}
 

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.stream.Stream;
 import shoal.codec.base.ByteRange;
 
-/** Chooses the pieces that a fetch takes first: those that somebody waits for, and then the others in the order of their use. */
+/**
+ * Chooses the pieces that a fetch takes first: those that a computation waits for, and then the others in the order of
+ * their use.
+ */
 final class WishList {
     /** A download remembers no more wishes than these. */
     static final int MAX_RUNS = 64;

@@ -107,7 +107,7 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
         if (json) {
             out.println(JsonMapper.shared().writeValueAsString(Map.of("prompt", prompt)));
         } else {
-            out.print(prompt); // byte for byte: no new line of ours
+            out.print(prompt); // The prompt is printed byte for byte, without a final newline.
             out.flush();
         }
         return CommandLine.ExitCode.OK;
@@ -149,7 +149,7 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
         }
     }
 
-    @SuppressWarnings("unchecked") // JSON objects have texts as keys
+    @SuppressWarnings("unchecked") // The keys of a JSON object are strings.
     private Map<String, @Nullable Object> variables() throws IOException {
         String text = TextFile.read(input);
         try {

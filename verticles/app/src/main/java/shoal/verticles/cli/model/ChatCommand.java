@@ -70,7 +70,7 @@ public final class ChatCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private Named named;
 
-    /** The model stands behind the command, or behind an option as in the other commands. */
+    /** The model is a positional argument, or an option as in the other commands. */
     static final class Named {
         @Parameters(paramLabel = "MODEL", description = Models.HELP)
         private @Nullable String plain;
@@ -265,7 +265,7 @@ public final class ChatCommand implements Callable<Integer> {
         return text.append(line).toString();
     }
 
-    /** What was said, and what the model made of it. */
+    /** The messages so far, and the model's state for them. */
     private final class Conversation {
         private final LocalGenerator generator;
         private final LocalGenerator.Context context;
@@ -372,7 +372,7 @@ public final class ChatCommand implements Callable<Integer> {
                 context.show(pictures.feed(prompt));
                 answer(ids, room);
             } catch (TemplateException | IllegalArgumentException | IllegalStateException failure) {
-                messages.removeLast(); // the question: it can be asked otherwise
+                messages.removeLast(); // The question is dropped, so that the user can rephrase it.
                 System.err.println("shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
             }
         }

@@ -14,19 +14,20 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.gguf.Gguf;
 import shoal.verticles.cli.files.FoundModel;
 
-/** With what a whole model computes in this process, as options. */
+/** The options of local inference. */
 final class ComputeOptions {
     @Option(
             names = "--context",
             paramLabel = "N",
-            description = "Most tokens of prompt and answer together (default: as many as the model is made for).")
+            description =
+                    "The context length: tokens of prompt and answer together (default: as many as the model is made for).")
     private @Nullable Integer context;
 
     @Option(
             names = "--cache-type",
             paramLabel = "TYPE",
             defaultValue = LocalModel.DEFAULT_CACHE,
-            description = "How keys and values are kept: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
+            description = "The type of the KV cache: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 

@@ -25,7 +25,7 @@ public final class ContextOptions {
     @Option(
             names = "--cache-type",
             paramLabel = "TYPE",
-            description = "How keys and values are kept: f32, f16 or q8_0 (default f16).")
+            description = "The type of the KV cache: f32, f16 or q8_0 (default f16).")
     private @Nullable String cacheType;
 
     public boolean areGiven() {

@@ -10,7 +10,7 @@ import shoal.bridge.generate.PromptLookup;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.files.Models;
 
-/** What makes a local generation faster without changing it. */
+/** The options of speculative decoding. */
 final class DraftOptions {
     @Option(
             names = "--draft",
@@ -24,7 +24,8 @@ final class DraftOptions {
     private boolean lookup;
 
     /** A drafter that owns what it opened, for so many positions; null for none. */
-    @Nullable Drafter open(LocalModel model, Sampling sampling, ComputeOptions compute, long positions) throws IOException {
+    @Nullable
+    Drafter open(LocalModel model, Sampling sampling, ComputeOptions compute, long positions) throws IOException {
         if (draft == null) {
             return lookup ? new PromptLookup() : null;
         }

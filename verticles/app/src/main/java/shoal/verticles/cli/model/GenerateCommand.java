@@ -46,10 +46,10 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.store.FileWriter;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Goes on with a text: in this process, or by a running coordinator. */
+/** Completes a text, in this process or on a running coordinator. */
 @Command(
         name = "generate",
-        description = "Go on with a text, with a model file in this process or by a running coordinator.",
+        description = "Complete a text, with a local model or on a running coordinator.",
         mixinStandardHelpOptions = true)
 public final class GenerateCommand implements Callable<Integer> {
     /** The fields with options for a model in this process. */
@@ -138,7 +138,7 @@ public final class GenerateCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object instead of the text.")
     private boolean json;
 
-    /** The prompt's, once a model file is open. */
+    /** The prompt's token ids, once a model file is open. */
     private int[] ids = {};
 
     @Override
@@ -173,7 +173,7 @@ public final class GenerateCommand implements Callable<Integer> {
         out.println(json ? JsonMapper.shared().writeValueAsString(result) : "");
     }
 
-    /** Refuses options that would be passed over. */
+    /** Refuses options that would have no effect. */
     private void requireNone(Stream<String> options, String reason) {
         ParseResult given = spec.commandLine().getParseResult();
         String idle = options.filter(given::hasMatchedOption).collect(Collectors.joining(", "));
@@ -186,7 +186,7 @@ public final class GenerateCommand implements Callable<Integer> {
         return stop == null ? List.of() : stop;
     }
 
-    /** Takes the prompt's tokens, which say how much memory is needed. */
+    /** Tokenizes the prompt, and returns the context length that the request needs. */
     private long positions(Gguf header, Tokenizer tokenizer) {
         ids = chat
                 ? ChatPrompt.of(header, null)

@@ -42,7 +42,7 @@ import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.json.JsonMapper;
 
-/** What is in a GGUF file, and whether it runs here. */
+/** Shows what a GGUF file holds, and whether Shoal can run it. */
 @Command(
         name = "inspect",
         description = "Show what a GGUF file holds, and what of it is not supported.",
@@ -127,7 +127,7 @@ public final class InspectCommand implements Callable<Integer> {
         if (problems.isEmpty() && found.get("chat_template").equals(true)) {
             try {
                 ChatTemplate.of(header);
-            } catch (TemplateException | MalformedException unreadable) { // the model runs all the same
+            } catch (TemplateException | MalformedException unreadable) { // The model runs all the same.
                 problems.add("the chat template can't be read, so chat needs another one: " + unreadable.getMessage());
             }
         }
@@ -157,7 +157,7 @@ public final class InspectCommand implements Callable<Integer> {
         return memory.report(layers, weights, context.length(memory.config()));
     }
 
-    /** As a stage opens it: every tensor's name, shape and type are looked at, no weights are read. */
+    /** Opens the model as a stage would: it checks each tensor's name, shape and type, and reads no weights. */
     private static void open(ModelFile file, LayerRange layers, Map<String, Object> found) {
         var settings = new KernelSettings("scalar", 1);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings);
@@ -238,7 +238,7 @@ public final class InspectCommand implements Callable<Integer> {
         return told;
     }
 
-    /** Long arrays and texts by their beginning; JSON keeps numbers as numbers. */
+    /** Shortens long arrays and texts. In JSON, numbers stay numbers. */
     private static @Nullable Object shown(MetadataValue value) {
         return switch (value) {
             case MetadataValue.UInt8(int number) -> number;

@@ -87,7 +87,7 @@ public final class LocalModel implements AutoCloseable {
             Gguf header = file != null
                     ? file.header()
                     : Objects.requireNonNull(arrival).header();
-            Architectures.requireGenerator(header); // what is not supported at all says so first
+            Architectures.requireGenerator(header); // An unsupported model is reported first.
             requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
             long expertBytes = check.applyAsLong(header, tokenizer);
@@ -152,7 +152,7 @@ public final class LocalModel implements AutoCloseable {
         }
     }
 
-    /** The same complaint, naming the file it is about, unless it begins with its path or its name. */
+    /** Adds the file's name to an error, unless the message begins with it. */
     static MalformedException inFile(Path model, RuntimeException failure) {
         String message = String.valueOf(failure.getMessage());
         String name = model.toString();
@@ -171,7 +171,8 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /** Null if its experts are not paged. */
-    @Nullable ExpertCounts expertCounts() {
+    @Nullable
+    ExpertCounts expertCounts() {
         return experts == null ? null : experts.counts();
     }
 

@@ -18,10 +18,10 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The model's raw word on what comes next. */
+/** Prints the model's raw logits for the next token. */
 @Command(
         name = "logits",
-        description = "Show the logits behind the last of some tokens.",
+        description = "Show the next-token logits after some tokens.",
         mixinStandardHelpOptions = true)
 public final class LogitsCommand implements Callable<Integer> {
     private static final int SHOWN = 10;
@@ -38,7 +38,7 @@ public final class LogitsCommand implements Callable<Integer> {
             names = "--cache-type",
             paramLabel = "TYPE",
             defaultValue = "f32",
-            description = "How keys and values are kept: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
+            description = "The type of the KV cache: f32, f16 or q8_0 (default ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 

@@ -22,7 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** A model of random weights, for benches and tests. */
 @Command(
         name = "make-model",
-        description = "Write a model of random weights: the measures and the speed of a real one, and no sense.",
+        description = "Write a model of random weights with the shape of a real one, for benchmarks.",
         mixinStandardHelpOptions = true)
 public final class MakeModelCommand implements Callable<Integer> {
     @Option(names = "--like", paramLabel = "NAME", description = "Whose measures, such as llama-1b; --list has all.")

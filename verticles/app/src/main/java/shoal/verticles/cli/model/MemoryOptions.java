@@ -18,14 +18,14 @@ import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.inferencestage.StageHost;
 
-/** How much memory a model may take, looked at before it is loaded. */
+/** The memory limit of a model, which is checked before the model is loaded. */
 public final class MemoryOptions {
     private static final Pattern SIZE = Pattern.compile("([0-9]{1,15})([kKmMgGtT]?)");
 
-    /** What the program takes itself: classes, heap, and libraries of devices that it looks for. */
+    /** The program's own memory: classes, heap, and the device libraries that it probes. */
     private static final long PROGRAM_BYTES = 200_000_000;
 
-    /** Tokens of a prompt that run together, of which each holds some rows of activations. */
+    /** This many prompt tokens are prefilled together, and each holds some rows of activations. */
     private static final int BATCH = 512;
 
     @Option(
@@ -81,12 +81,20 @@ public final class MemoryOptions {
                 option + " is '" + text + "', allowed is a number of bytes such as 6000000000 or 6G.");
     }
 
-    /** Of a whole model that is to hold so many positions, or as many as it can. @throws ProfileException if there is not enough */
+    /**
+     * Checks the memory for a whole model with this many positions, or as many as it allows.
+     *
+     * @throws ProfileException if there is not enough
+     */
     void requireWholeModel(Gguf header, long positions, String cacheType) {
         require("the model needs", need(header, positions, cacheType));
     }
 
-    /** Of a draft model beside the model that it drafts for. @throws ProfileException if there is not enough */
+    /**
+     * Checks the memory for a draft model beside its target model.
+     *
+     * @throws ProfileException if there is not enough
+     */
     void requireDraftFor(Gguf model, Gguf draft, long positions, String cacheType) {
         require(
                 "the model and its draft need",
@@ -137,7 +145,7 @@ public final class MemoryOptions {
                 Float.BYTES * (BATCH * rows + config.vocabulary()));
     }
 
-    /** In bytes but for the positions. */
+    /** All fields but the positions are in bytes. */
     private record Need(long weights, long cache, long positions, long buffers) {
         Need and(Need other) {
             return new Need(weights + other.weights, cache + other.cache, positions, buffers + other.buffers);
@@ -145,7 +153,7 @@ public final class MemoryOptions {
     }
 
     /** @throws ProfileException with all numbers if that much is not there */
-    private void require(String who, Need need) {
+    private void require(String subject, Need need) {
         long buffers = PROGRAM_BYTES + need.buffers;
         long needed = need.weights + need.cache + buffers;
         long limit = limitBytes();
@@ -154,7 +162,7 @@ public final class MemoryOptions {
                     Locale.ROOT,
                     "%s %,d bytes: %,d of weights, %,d of KV cache for %,d positions, and about %,d of buffers;"
                             + " %s %,d. Ask for fewer tokens, take a smaller model or type, or %s.",
-                    who,
+                    subject,
                     needed,
                     need.weights,
                     need.cache,

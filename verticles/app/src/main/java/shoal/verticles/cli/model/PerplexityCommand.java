@@ -25,11 +25,10 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
 import tools.jackson.databind.json.JsonMapper;
 
-/** How well a model foretells a text. */
+/** Measures a model's perplexity on a text. */
 @Command(
         name = "perplexity",
-        description =
-                "Measure how well a model foretells a text, as llama.cpp's llama-perplexity does; less is better.",
+        description = "Measure a model's perplexity on a text, as llama-perplexity does; lower is better.",
         mixinStandardHelpOptions = true)
 public final class PerplexityCommand implements Callable<Integer> {
     private static final long MAX_TEXT_BYTES = 256L << 20;

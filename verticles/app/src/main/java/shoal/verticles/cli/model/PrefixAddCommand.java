@@ -38,7 +38,7 @@ import shoal.verticles.config.Links;
 import shoal.verticles.prefix.PrefixShelf;
 import shoal.verticles.store.FileWriter;
 
-/** Takes a prefix that somebody else has made, after checking it against the model. */
+/** Imports a prefix file from another machine, after checking it against the model. */
 @Command(name = "add", description = "Check a published prefix, and keep it.", mixinStandardHelpOptions = true)
 final class PrefixAddCommand implements Callable<Integer> {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
@@ -127,7 +127,7 @@ final class PrefixAddCommand implements Callable<Integer> {
         }
     }
 
-    /** The file is checked as a copy that nobody else can change. */
+    /** Checks a private copy of the file, which no other process can change. */
     private Path bring(String source, Path passing) throws IOException {
         Path file = Links.isMeant(source) ? Models.fetchFile(source, linkOptions, passing) : Home.path(source);
         if (!Files.isRegularFile(file)) {

@@ -25,10 +25,10 @@ import shoal.verticles.config.DefaultStore;
 import shoal.verticles.prefix.PrefixShelf;
 import tools.jackson.databind.json.JsonMapper;
 
-/** {@code shoal prefix} itself: lists what it can do. */
+/** The parent command of {@code shoal prefix}; it lists the subcommands. */
 @Command(
         name = "prefix",
-        description = "Keep what a model makes of a prompt's beginning, so that nobody has to read it again.",
+        description = "Prefill a prompt prefix once, and save or share its KV cache.",
         subcommands = {PrefixMakeCommand.class, PrefixAddCommand.class, PrefixCommand.Ls.class, PrefixCommand.Rm.class},
         mixinStandardHelpOptions = true)
 public final class PrefixCommand implements Runnable {

@@ -37,7 +37,7 @@ import shoal.verticles.store.FileHasher;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Reads the beginning of prompts once, and writes what the model remembers of it. */
+/** Prefills a prompt prefix once, and writes its KV cache to a file. */
 @Command(
         name = "make",
         description = "Read a system prompt or a text, and keep the result.",
@@ -45,7 +45,10 @@ import tools.jackson.databind.json.JsonMapper;
 final class PrefixMakeCommand implements Callable<Integer> {
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
 
-    /** A client may trim the text's end. A state that cannot be cut is therefore also kept so many tokens earlier. */
+    /**
+     * A client may trim the text's end. Recurrent state cannot be cut, so a second snapshot is kept this many tokens
+     * earlier.
+     */
     private static final int EARLIER_SNAPSHOT = 2 * PAGE;
 
     @Parameters(paramLabel = "MODEL", description = Models.HELP)
@@ -132,7 +135,10 @@ final class PrefixMakeCommand implements Callable<Integer> {
         }
     }
 
-    /** The whole pages that two prompts share which go on differently. So the template and the tokenizer decide where the prefix ends. */
+    /**
+     * Returns the whole pages that two prompts with different continuations share. So the template and the tokenizer
+     * decide where the prefix ends.
+     */
     private long tokenize(String text, @Nullable List<?> offered, Gguf header, Tokenizer tokenizer) {
         ChatFormat format =
                 beginning.textFile == null ? ChatPrompt.of(header, null).format(tokenizer) : null;

@@ -21,7 +21,7 @@ import shoal.verticles.launcher.RunningNote;
 import shoal.verticles.prefix.RemotePrefill;
 import shoal.verticles.prefix.ShelvedPrompts;
 
-/** Where the beginning of a prompt may come from, instead of being computed in this process. */
+/** The options that load a prompt's prefix from a file or a peer, instead of prefilling it here. */
 final class PrefixOptions {
     private static final String OWN_SWARM = "swarm";
 

@@ -19,10 +19,10 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** A model in fewer bits. */
+/** Quantizes a model. */
 @Command(
         name = "quantize",
-        description = "Write a model in other tensor types: the same bytes as llama.cpp's llama-quantize.",
+        description = "Quantize a model; the bytes are the same as those of llama-quantize.",
         mixinStandardHelpOptions = true)
 public final class QuantizeCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "IN", description = "A model in F32, F16 or BF16. " + Models.HELP)

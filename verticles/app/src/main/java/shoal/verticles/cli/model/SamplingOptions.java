@@ -30,7 +30,7 @@ import shoal.verticles.config.TextFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** How tokens are chosen, as options. */
+/** The options of sampling. */
 public final class SamplingOptions {
     @Spec(Spec.Target.MIXEE)
     @SuppressWarnings("NullAway.Init")

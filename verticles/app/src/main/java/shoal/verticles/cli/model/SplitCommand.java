@@ -16,7 +16,7 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.store.ModelSplitter;
 
-/** One model file to shards. */
+/** Splits a model file into shards. */
 @Command(
         name = "split",
         description = "Cut a model by layers into shards and a vocabulary file.",

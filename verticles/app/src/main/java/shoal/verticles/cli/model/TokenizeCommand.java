@@ -15,11 +15,8 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Text to token ids. */
-@Command(
-        name = "tokenize",
-        description = "Show the token ids that a model reads a text as.",
-        mixinStandardHelpOptions = true)
+/** Turns text into token ids. */
+@Command(name = "tokenize", description = "Show the token ids of a text.", mixinStandardHelpOptions = true)
 public final class TokenizeCommand implements Callable<Integer> {
     @Option(
             names = "--model",

@@ -17,7 +17,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A coordinator asked over HTTP, and the options that say where it is. */
+/** An HTTP client of a coordinator, with the options that say where it is. */
 public final class CoordinatorDoor {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final Duration TIMEOUT = Duration.ofSeconds(100);
@@ -71,8 +71,8 @@ public final class CoordinatorDoor {
                         + body.path("error").path("message").asString("HTTP status " + answer.statusCode()));
             }
             return body;
-        } catch (ConnectException nobody) {
-            throw new IOException("nobody answers at " + base
+        } catch (ConnectException refused) {
+            throw new IOException("no coordinator answers at " + base
                     + ". Is a coordinator running there? Its first lines say where it answers programs.");
         } catch (HttpTimeoutException late) {
             throw new IOException(base + " did not answer within " + TIMEOUT.toSeconds() + " s.");
@@ -90,7 +90,7 @@ public final class CoordinatorDoor {
                 return uri.resolve("/");
             }
         } catch (IllegalArgumentException noAddress) {
-            // told below
+            // The error is reported below.
         }
         throw new IOException("--at is '" + at + "', which is no address such as http://127.0.0.1:8080.");
     }

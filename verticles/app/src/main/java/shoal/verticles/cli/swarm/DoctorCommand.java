@@ -39,7 +39,7 @@ import shoal.verticles.launcher.RouterCheck;
 import shoal.verticles.quic.NativeQuic;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Says what this machine has of what a node needs, and what to do about what is missing. */
+/** Checks whether this machine can run a node, and names a remedy for each problem. */
 @Command(
         name = "doctor",
         description = "Say whether a node can run on this machine, and what would make it faster.",
@@ -90,10 +90,10 @@ public final class DoctorCommand implements Callable<Integer> {
     private final List<Finding> findings = new ArrayList<>();
     private final List<Map<String, Object>> devices = new ArrayList<>();
 
-    /** How it stands with one thing. */
+    /** The result of one check. */
     private enum Verdict {
         OK,
-        /** Worth knowing; a node runs all the same. */
+        /** The user should know this, but a node can run. */
         NOTE,
         /** No node can run. */
         MISSING
@@ -197,7 +197,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** What kernels could run on beside the CPU, and whether it would be taken by itself. */
+    /** Lists the devices beside the CPU, and says whether each would be chosen automatically. */
     private void devices() {
         boolean gpu = false;
         for (KernelProvider provider : KernelChoice.deviceProviders()) {
@@ -232,7 +232,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** What {@code --device auto} leads to, tried now. */
+    /** Tries {@code --device auto}, and reports its choice. */
     private void automatic() {
         try {
             KernelChoice.Opened opened = KernelChoice.open(KernelSettings.defaults());

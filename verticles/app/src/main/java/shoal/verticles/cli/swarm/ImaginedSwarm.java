@@ -42,7 +42,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Machines that somebody thinks of, from a JSON file:
+ * Hypothetical machines, read from a JSON file:
  *
  * <pre>{@code
  * {"round_trip_ms": 0.4,

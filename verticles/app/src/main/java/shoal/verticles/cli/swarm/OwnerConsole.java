@@ -27,7 +27,7 @@ import shoal.verticles.swarm.OwnerMachine;
 import shoal.verticles.swarm.SwarmView;
 import tools.jackson.databind.JsonNode;
 
-/** Tells the owner where the models run, how others join, and who comes and goes. It prints from a thread of its own. */
+/** Tells the owner where the models run, how others join, and which members come and go. It prints from a thread of its own. */
 final class OwnerConsole {
     /** A model that is slow to load, or needs more machines, must not hold the invitation back. */
     private static final Duration INVITATION_DELAY = Duration.ofSeconds(15);

@@ -108,7 +108,7 @@ public final class PlanCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    /** Asked from outside, with a key of its own. */
+    /** Asks the swarm from outside, with a temporary key. */
     private List<JsonNode> ofSwarm(@Nullable Integer wish) throws IOException {
         var first = new ArrayList<Endpoint>();
         for (String address : bootstrap) {
@@ -228,7 +228,7 @@ public final class PlanCommand implements Callable<Integer> {
         return layers.path(0).asInt() + "-" + layers.path(1).asInt();
     }
 
-    /** Node ids in short. */
+    /** Shortens a node id. */
     private static String name(String node) {
         return node.length() == 64 ? node.substring(0, 8) : node;
     }

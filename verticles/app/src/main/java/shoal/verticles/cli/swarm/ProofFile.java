@@ -136,16 +136,17 @@ final class ProofFile {
             model.recompute(receipt);
             lines.add("✓ Recomputed here, the model gives these very tokens.");
         } else {
-            lines.add("! Signatures show who stands for the answer. Add --model MODEL to recompute it here.");
+            lines.add(
+                    "! The signatures show which machines vouch for the answer. Add --model MODEL to recompute it here.");
         }
         lines.add("! Anybody can make a key: compare the ids with those of 'shoal status --json'.");
     }
 
     private static String share(Receipt.Share share, Receipt.Leg leg) {
-        String who = "layers " + share.layers() + " on node " + share.node().toShortHex();
+        String subject = "layers " + share.layers() + " on node " + share.node().toShortHex();
         SignedClaim signed = share.claim();
         if (signed == null) {
-            return "  ! " + who + ": not signed, so this is the coordinator's word";
+            return "  ! " + subject + ": not signed, so this is the coordinator's word";
         }
         Claim claim = signed.claim();
         SignedClaim second = share.audit();
@@ -153,6 +154,7 @@ final class ProofFile {
                 ? "; not audited"
                 : "; " + second.node().toShortHex() + " recomputed 0-"
                         + (Math.min(claim.length(), second.claim().length()) - 1);
-        return "  ✓ " + who + ": signed for positions 0-" + (claim.length() - 1) + " of 0-" + (leg.last() - 1) + audit;
+        return "  ✓ " + subject + ": signed for positions 0-" + (claim.length() - 1) + " of 0-" + (leg.last() - 1)
+                + audit;
     }
 }

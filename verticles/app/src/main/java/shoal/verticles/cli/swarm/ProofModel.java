@@ -105,7 +105,7 @@ final class ProofModel implements AutoCloseable {
         }
     }
 
-    /** Why other tokens need not mean that somebody lied; empty if they do. */
+    /** Returns why different tokens need not mean that a node lied; it is empty if they do. */
     private static String doubt(Receipt receipt) {
         boolean exact = receipt.legs().stream()
                 .flatMap(leg -> leg.stages().stream())
@@ -114,7 +114,7 @@ final class ProofModel implements AutoCloseable {
                         signed != null && Recomputation.canRepeat(signed.claim().setup()));
         return exact && receipt.legs().size() == 1
                 ? ""
-                : ". That convicts nobody: stages changed on the way, signed nothing, or have kernels that give other bits";
+                : ". That convicts no node: stages changed on the way, signed nothing, or have kernels that give other bits";
     }
 
     /** As the last stages were set up. Of a stage that did not sign, the shipped profile is assumed. */

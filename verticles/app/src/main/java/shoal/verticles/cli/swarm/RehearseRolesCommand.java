@@ -21,9 +21,9 @@ import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.store.ModelSplitter;
 
 /**
- * Is a rendezvous, a node and a coordinator at once, until the bundled model has answered through them, so that a JVM that takes notes
- * ({@code -XX:AOTCacheOutput}) sees what a role needs. The build runs it; {@code Relaunch} hands the notes to whatever computes or joins
- * a swarm.
+ * Runs a rendezvous, a node and a coordinator until the bundled model has answered, as the training run for the roles'
+ * AOT cache ({@code -XX:AOTCacheOutput}). The build runs it, and {@code Relaunch} gives the cache to every command that
+ * computes or joins a swarm.
  */
 @Command(name = "rehearse-roles", hidden = true, description = "Run one of each role in this process, and end.")
 public final class RehearseRolesCommand implements Callable<Integer> {
@@ -58,7 +58,7 @@ public final class RehearseRolesCommand implements Callable<Integer> {
                 reader -> reader.set(assignment).set("cluster.name=rehearsal").set("quic.port=0"));
     }
 
-    /** Some answers, as soon as there is somebody to give them. */
+    /** Requests a few answers, as soon as the pipeline is ready. */
     private static void ask(RoleProcess coordinator) throws IOException, InterruptedException {
         HttpRequest question = HttpRequest.newBuilder(URI.create(coordinator.api() + "/completions"))
                 .timeout(BOUND)

@@ -19,7 +19,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.RunningNote;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The owner of a machine needs it, or gives it back. */
+/** Pauses a node because the machine's owner needs it, or resumes it. */
 public abstract class RestCommand implements Callable<Integer> {
     private final boolean rest;
 
@@ -79,7 +79,7 @@ public abstract class RestCommand implements Callable<Integer> {
         if (rest && !answer.relieved()) {
             System.err.println(
                     "shoal: the node at " + target
-                            + " takes no new work, but nobody took over what it computes within cluster.drainSeconds. Start another node, or wait and ask again.");
+                            + " takes no new work, but no other node took its layers over within cluster.drainSeconds. Start another node, or wait and ask again.");
             return CommandLine.ExitCode.SOFTWARE;
         }
         return CommandLine.ExitCode.OK;

@@ -145,7 +145,7 @@ public abstract class RoleCommand implements Callable<Integer> {
     /** {@code shoal rendezvous} */
     @Command(
             name = "rendezvous",
-            description = "Be the address that others know first, and seed a directory of shards.",
+            description = "Run a rendezvous: the cluster's bootstrap address, which seeds a directory of shards.",
             mixinStandardHelpOptions = true)
     public static final class Rendezvous extends RoleCommand {
         @Option(names = "--seed-dir", paramLabel = "DIR", description = "store.seedDirectory: files to seed.")
@@ -172,7 +172,7 @@ public abstract class RoleCommand implements Callable<Integer> {
     /** {@code shoal node} */
     @Command(
             name = "node",
-            description = "Fetch shards, seed them, and run their layers.",
+            description = "Run a node, which fetches shards, seeds them, and computes their layers.",
             mixinStandardHelpOptions = true)
     public static final class Node extends RoleCommand {
         @Option(names = "--shard-id", paramLabel = "N", description = "shard.id: pin this node to a shard.")
@@ -269,7 +269,7 @@ public abstract class RoleCommand implements Callable<Integer> {
     /** {@code shoal coordinator} */
     @Command(
             name = "coordinator",
-            description = "Give layers to nodes, and generate text through them.",
+            description = "Run a coordinator, which places layers on nodes and serves the HTTP APIs.",
             mixinStandardHelpOptions = true)
     public static final class Coordinator extends RoleCommand {
         @Option(

@@ -14,7 +14,7 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "status",
         description =
-                "Show this machine's swarm: who computes which layers, and by which way the machines reach each other.",
+                "Show this machine's swarm: which machine computes which layers, and how the machines are connected.",
         mixinStandardHelpOptions = true)
 public final class StatusCommand implements Callable<Integer> {
     private static final Duration INTERVAL = Duration.ofSeconds(1);

@@ -18,7 +18,7 @@ import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.peer.PeerRefusedException;
 import tools.jackson.databind.JsonNode;
 
-/** Compares what a coordinator says of its swarm with what others show, row by row. */
+/** Checks a coordinator's account of its swarm against what the peers show, row by row. */
 public final class SwarmChecks {
     private final JsonNode proof;
     private final RandomGenerator random;
@@ -48,7 +48,10 @@ public final class SwarmChecks {
 
     // ----------------------------------------------------------------------------------- files and the DHT
 
-    /** Is each file to be had from somebody, whole and right; and does the DHT name those who have it and its layers? */
+    /**
+     * Checks that some peer has each file whole and intact, and that the DHT names the peers with the file and its
+     * layers.
+     */
     public void filesAndRecords(SwarmProbe probe, List<Endpoint> first) {
         var inDht = new ArrayList<Row>();
         Set<Hash256> seen = new HashSet<>();
@@ -112,7 +115,7 @@ public final class SwarmChecks {
         ready.forEach(contact -> announced.add(contact.id()));
         var missing = StreamSupport.stream(file.path("nodes").spliterator(), false)
                 .map(node -> NodeId.parse(node.asString()))
-                .limit(1) // the others may still be loading
+                .limit(1) // The other nodes may still be loading.
                 .filter(node -> !announced.contains(node))
                 .map(NodeId::toShortHex)
                 .toList();
@@ -133,7 +136,7 @@ public final class SwarmChecks {
 
     // -------------------------------------------------------------------------------------- loaded, and used
 
-    /** Does each node itself say that it has loaded what it is to compute? */
+    /** Checks that each node itself reports its layers as loaded. */
     void loaded() {
         for (JsonNode stage : proof.path("stages")) {
             boolean loaded = stage.path("loaded").asBoolean();
@@ -149,7 +152,7 @@ public final class SwarmChecks {
         return NodeId.parse(stage.path("node").asString()).toShortHex();
     }
 
-    /** Did all tokens pass each stage, and did each stage get just what the one before it sent? */
+    /** Checks that all tokens passed each stage, and that each stage got exactly what the one before it sent. */
     void generation() {
         int prompt = proof.path("prompt_tokens").size();
         int generated = proof.path("tokens").size();
@@ -202,7 +205,7 @@ public final class SwarmChecks {
         }
     }
 
-    /** Of the ids that the first stage gets: the prompt and all that was generated but the last. */
+    /** Hashes the ids that the first stage gets: the prompt, and all generated tokens but the last. */
     private String hashOfIds(long count) {
         var bytes = new ByteWriter();
         int written = 0;

@@ -26,7 +26,7 @@ import shoal.verticles.identity.ClusterSecret;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Proves that a swarm is what it says: files, DHT, loaded layers, and a generation through every stage. */
+/** Verifies a swarm: its files, the DHT, the loaded layers, and a generation through every stage. */
 @Command(
         name = "verify",
         description =
@@ -79,7 +79,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         var random = new SecureRandom();
         byte[] nonce = new byte[6];
-        random.nextBytes(nonce); // a prompt that no stage has seen, so that each must compute all of it
+        random.nextBytes(nonce); // No stage has this prompt in its prefix cache, so each must compute all of it.
         JsonNode proof = door.post(
                 "proof",
                 JsonMapper.shared()

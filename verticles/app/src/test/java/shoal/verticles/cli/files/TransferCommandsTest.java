@@ -137,7 +137,7 @@ class TransferCommandsTest {
             fetched(bytes, "h", bytes.length, "fetch", infoHash, "--from", address, "--look-in", elsewhere.toString());
             assertTrue(Files.exists(directory.resolve("h/shard-0.gguf")), "it has the name that it was asked for");
             refused(
-                    "nobody who was asked has a file named 'other.gguf'. There are [shard-0.gguf].",
+                    "none of the peers has a file named 'other.gguf'. There are [shard-0.gguf].",
                     "fetch",
                     "other.gguf",
                     "--from",
