@@ -31,8 +31,8 @@ import tools.jackson.databind.json.JsonMapper;
 @Command(
         name = "plan",
         description =
-                "Which node computes which layers, the milliseconds a token is expected to take, and what each node is worth: "
-                        + "of a running swarm (--at or --bootstrap), or of machines that you think of (MODEL --nodes FILE).",
+                "Show the placement of layers, the expected time per token, and what each node adds: "
+                        + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
