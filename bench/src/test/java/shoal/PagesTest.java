@@ -4,10 +4,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -17,12 +19,19 @@ import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.w3c.dom.Element;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import shoal.bench.Main;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The pages say what is: dependencies, keys of the profile, options, and links are those that there are. */
+/** Checks the manual against the code: dependencies, profile keys, commands, options and links. */
 class PagesTest {
     private static final Path ROOT = HouseTest.repository();
+
+    /** Matches a call at the start of a shell command or after variables, and captures its arguments. */
+    private static final String CALL = "(?m)(?:^|[|;&(]|sudo) *(?:[A-Z_]+=\\S* +)*"
+            + "(?:\\./shoal|shoal|java -jar shoal\\.jar) +([^\\s|;&)][^\n|;&)]*)";
 
     @Test
     void everythingPinnedInTheRootPomIsExplained() throws Exception {
@@ -84,12 +93,16 @@ class PagesTest {
     }
 
     @Test
-    void linksLeadSomewhere() throws IOException {
+    void linksLeadToFilesAndHeadings() throws IOException {
         var dead = new ArrayList<String>();
         for (Path page : pages()) {
-            for (MatchResult link : matches("\\]\\(([^)#:]+)(#[^)]*)?\\)", Files.readString(page))) {
-                if (!Files.exists(page.resolveSibling(link.group(1)))) {
-                    dead.add(ROOT.relativize(page) + ": " + link.group(1));
+            for (MatchResult link : matches("\\]\\(([^)#:]*)(?:#([^)]*))?\\)", prose(page))) {
+                Path target = link.group(1).isEmpty() ? page : page.resolveSibling(link.group(1));
+                if (!Files.exists(target)
+                        || link.group(2) != null
+                                && target.toString().endsWith(".md")
+                                && !anchors(target).contains(link.group(2))) {
+                    dead.add(ROOT.relativize(page) + ": " + link.group().substring(1));
                 }
             }
         }
@@ -97,35 +110,131 @@ class PagesTest {
     }
 
     @Test
-    void optionsAndCommandsOfThePagesExist() throws IOException {
-        var sources = new StringBuilder(page("shoal"));
-        for (String folder :
-                List.of("verticles/app/src/main/java/shoal/verticles/cli", "bench/src/main/java/shoal/bench")) {
-            try (Stream<Path> files = Files.walk(ROOT.resolve(folder))) {
-                for (Path file : files.filter(Files::isRegularFile).toList()) {
-                    sources.append(Files.readString(file));
-                }
-            }
-        }
-        String known = sources + " --version --help";
-        var unknown = new TreeSet<String>();
+    void theReadmeLinksToEveryPage() throws IOException {
+        String readme = page("README.md");
+        List<Path> unlisted = pages().stream()
+                .filter(page ->
+                        page.getParent().endsWith("docs") || page.getParent().endsWith("docs/api"))
+                .map(ROOT::relativize)
+                .filter(page -> !readme.contains("(" + page.toString().replace('\\', '/') + ")"))
+                .toList();
+        assertEquals(List.of(), unlisted);
+    }
+
+    @Test
+    void everyDecisionIsInTheIndexUnderItsTitle() throws IOException {
+        String index = page("docs/adr/README.md");
         for (Path page : pages()) {
-            String text = Files.readString(page);
-            for (MatchResult line : matches("(?m)^.*(\\./shoal |java -jar shoal\\.jar ).*$", text)) {
-                for (MatchResult option : matches("(?<![\\w-])--[a-z][a-z-]+", line.group())) {
-                    if (!known.contains(option.group())) {
-                        unknown.add(option.group());
-                    }
-                }
-                for (MatchResult command : matches("(?:\\./shoal|shoal\\.jar) ([a-z]+)", line.group())) {
-                    if (!known.contains("name = \"" + command.group(1) + "\"")
-                            && !page("shoal").contains("  " + command.group(1) + ")")) {
-                        unknown.add(command.group(1));
+            if (page.getParent().endsWith("adr") && !page.endsWith("README.md")) {
+                String title = Files.readAllLines(page).getFirst().replaceFirst("^# \\d+\\. ", "");
+                String link = "[" + title + "](" + page.getFileName() + ")";
+                assertTrue(index.contains(link), "docs/adr/README.md lacks " + link);
+            }
+        }
+    }
+
+    @Test
+    void everyCommandIsOnItsPage() throws Exception {
+        String page = page("docs/COMMANDS.md");
+        List<String> missing = commandLine().getSubcommands().entrySet().stream()
+                .filter(command ->
+                        !command.getValue().getCommandSpec().usageMessage().hidden())
+                .map(Map.Entry::getKey)
+                .filter(name -> matches("`(shoal )?" + name + "[ `]", page).isEmpty())
+                .toList();
+        assertEquals(List.of(), missing, "not on docs/COMMANDS.md");
+    }
+
+    /** Each option must belong to the command that it follows. */
+    @Test
+    void commandsOfThePagesAndTheirOptionsExist() throws Exception {
+        CommandLine shoal = commandLine().addSubcommand("bench", new Main());
+        String script = page("shoal");
+        var unknown = new TreeSet<String>();
+        int calls = 0;
+        for (Path page : pages()) {
+            for (String code : code(page)) {
+                for (MatchResult call : matches(CALL, code)) {
+                    calls++;
+                    List<String> words = List.of(call.group(1).strip().split("\\s+"));
+                    // The launcher script handles build, test and package by itself.
+                    boolean ofScript = !shoal.getSubcommands().containsKey(words.getFirst())
+                            && script.contains("\n  " + words.getFirst() + ")");
+                    for (String word : ofScript ? unknownToScript(words) : unknownWords(shoal, words)) {
+                        unknown.add(ROOT.relativize(page) + ": " + word + " in shoal " + call.group(1));
                     }
                 }
             }
         }
+        assertTrue(calls > 200, "only " + calls + " calls were found");
         assertEquals(List.of(), List.copyOf(unknown), "named on a page, unknown to the command line");
+    }
+
+    private static List<String> unknownWords(CommandLine root, List<String> words) {
+        var unknown = new ArrayList<String>();
+        CommandLine command = root;
+        for (String word : words) {
+            if (command.getSubcommands().containsKey(word)) {
+                command = command.getSubcommands().get(word);
+            } else if (word.matches("--[a-z].*")) {
+                CommandSpec spec = command.getCommandSpec();
+                String option = word.split("=")[0];
+                if (spec.findOption(option) == null && !spec.negatedOptionsMap().containsKey(option)) {
+                    unknown.add(option);
+                }
+            } else if (word.matches("[a-z][a-z-]*")
+                    && (command == root || command.getCommandName().equals("bench"))) {
+                return List.of(word);
+            }
+        }
+        return unknown;
+    }
+
+    /** The script's usage comment and the parts that it includes name its options. */
+    private static List<String> unknownToScript(List<String> words) throws IOException {
+        var scripts = new StringBuilder(page("shoal"));
+        try (Stream<Path> files = Files.walk(ROOT.resolve("config"))) {
+            for (Path file :
+                    files.filter(file -> file.toString().endsWith(".sh")).toList()) {
+                scripts.append(Files.readString(file));
+            }
+        }
+        return words.stream()
+                .filter(word -> word.startsWith("--") && scripts.indexOf(word) < 0)
+                .toList();
+    }
+
+    /** Builds the product's own command line, whose root class is not public. */
+    private static CommandLine commandLine() throws ReflectiveOperationException {
+        Method line = Class.forName("shoal.verticles.cli.ShoalCommand").getDeclaredMethod("line", String[].class);
+        line.setAccessible(true);
+        return (CommandLine) line.invoke(null, (Object) new String[0]);
+    }
+
+    /**
+     * Returns a page's shell blocks and inline code, with continued lines joined and quoted text removed.
+     * A signature's prefix, "the text `shoal claim`", is no command.
+     */
+    private static List<String> code(Path page) throws IOException {
+        return Stream.concat(
+                        matches("(?ms)^ *```sh\n(.*?)^ *```", Files.readString(page)).stream(),
+                        matches("`([^`\n]+)`", prose(page).replace("the text `shoal ", "`")).stream())
+                .map(code -> code.group(1).replace("\\\n", " ").replaceAll("(?m)(^| )#.*|'[^'\n]*'|\"[^\"\n]*\"", " "))
+                .toList();
+    }
+
+    /** Returns the anchors that GitHub gives a page's headings. */
+    private static List<String> anchors(Path page) throws IOException {
+        return matches("(?m)^#+ (.*)", prose(page)).stream()
+                .map(heading -> heading.group(1)
+                        .toLowerCase(Locale.ROOT)
+                        .replaceAll("[^\\p{L}\\p{N} _-]", "")
+                        .replace(' ', '-'))
+                .toList();
+    }
+
+    private static String prose(Path page) throws IOException {
+        return Files.readString(page).replaceAll("(?ms)^ *```.*?^ *```", "");
     }
 
     private static void collect(String path, JsonNode schema, Map<String, JsonNode> keys) {
