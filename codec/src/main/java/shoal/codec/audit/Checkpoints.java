@@ -12,7 +12,7 @@ import shoal.codec.wire.Frame;
  * are of generated tokens.
  */
 public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints.Effect> {
-    /** An answer fails when it was redone so often without getting further. */
+    /** An answer fails when it was redone this often without progress. */
     public static final int MAX_REDOS = 5;
 
     /**
@@ -27,7 +27,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         /** The generation is over. */
         record Ended(Frame.StopReason reason) implements Input {}
 
-        /** The client wants no more than these tokens: a stop text came. */
+        /** The client wants no more than these tokens: a stop string appeared. */
         record Enough(int count) implements Input {}
 
         /** @param good how many tokens audits have confirmed in all stages */
@@ -65,7 +65,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
     private final Settings settings;
     private final List<Effect> effects = new ArrayList<>();
 
-    /** Those that are made, and beyond them those that the client has from before the last redo. */
+    /** The generated tokens, followed by any that the client got before the last redo. */
     private final List<Integer> tokens = new ArrayList<>();
 
     private int made;
@@ -84,7 +84,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
     private String redoneFor = "";
     private boolean over;
 
-    /** The last tokens were just delivered, and the client may still say that a stop text came among them. */
+    /** The last tokens were just delivered, and the client may still say that a stop string appeared among them. */
     private boolean finishes;
 
     public Checkpoints(Settings settings) {

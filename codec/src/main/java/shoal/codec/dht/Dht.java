@@ -25,22 +25,25 @@ import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 
 /**
- * A whole DHT node: joins, answers, looks up, announces. Knows peers only by ids that the transport has proven; endpoints that
- * others tell are hints until the node there has answered. Everything works from two nodes on, and from the first second.
+ * A complete Kademlia node, which joins, answers queries, looks up keys and announces records. It knows peers only by
+ * ids that the transport has proven. An endpoint from a referral is a hint until the node there has answered. It works
+ * in a network of two nodes, and without a settling time.
  */
 public final class Dht implements Machine<Dht.Input, Dht.Effect> {
-    /** A question without answer has failed by then. */
+    /** A query without an answer fails after this time. */
     public static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
 
     public static final long FIRST_RETRY_NANOS = 500_000_000L;
     public static final long MAX_RETRY_NANOS = 15_000_000_000L;
 
-    /** Tries of all bootstrap endpoints, with growing pauses, before {@link BootstrapFailed}: about a minute. */
+    /**
+     * The rounds over all bootstrap endpoints before {@link BootstrapFailed}. With backoff they take about a minute.
+     */
     public static final int MAX_BOOTSTRAP_TRIES = 9;
 
     public static final int MAX_QUERIES = 1024;
 
-    /** So many contacts are worth keeping over a restart. */
+    /** The most contacts that are saved for a restart. */
     public static final int MAX_REMEMBERED = 64;
 
     private static final long FIRST_REFRESH_NANOS = 30_000_000_000L;
@@ -60,17 +63,20 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private static final int MAX_HANDED_OVER = 256;
     private static final int MAX_RECORDS_PER_QUERY = 4096;
 
-    /** What can happen. */
+    /** An event. */
     public sealed interface Input {}
 
-    /** Join by these addresses. None: be the first node. */
+    /** Join through these addresses. With none, this is the first node. */
     public record Bootstrap(List<Endpoint> endpoints, boolean keepTrying) implements Input {
         public Bootstrap {
             endpoints = List.copyOf(endpoints);
         }
     }
 
-    /** Contacts of an earlier run, given before {@link Bootstrap}. They are asked beside the bootstrap endpoints, and any one will do. */
+    /**
+     * Contacts from an earlier run, given before {@link Bootstrap}. They are tried beside the bootstrap endpoints, and
+     * any one suffices.
+     */
     public record Remembered(List<Contact> contacts) implements Input {
         public Remembered {
             Bounds.requireRange("remembered contacts", contacts.size(), 0, MAX_REMEMBERED);
@@ -78,20 +84,22 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
     }
 
-    /** A peer, proven to be from, asks; endpoints are where it says it is reached, none for one that cannot be asked. */
+    /**
+     * A query from an authenticated peer. The endpoints are those that it advertises, and are empty for a pure client.
+     */
     public record Received(NodeId from, List<Endpoint> endpoints, long requestId, Frame request) implements Input {
         public Received {
             endpoints = List.copyOf(endpoints);
         }
     }
 
-    /** The answer to our question, and who gave it, proven. */
+    /** The answer to one of our queries, with the authenticated responder. */
     public record Answered(long requestId, NodeId from, Frame response) implements Input {}
 
-    /** Our question could not be asked or answered. */
+    /** One of our queries could not be sent, or got no answer. */
     public record Failed(long requestId) implements Input {}
 
-    /** Tell the world that we provide the key, now and until withdrawn. Again with another payload: replaces it. */
+    /** Announce that we provide the key, until it is withdrawn. Announcing it again replaces the payload. */
     public record Announce(Hash256 key, byte[] payload) implements Input {
         public Announce {
             Bounds.requireRange("payload size", payload.length, 0, ProviderRecord.MAX_PAYLOAD_BYTES);
@@ -100,16 +108,16 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     public record Withdraw(Hash256 key) implements Input {}
 
-    /** Who provides the key? Query ids are the caller's, each used once at a time. */
+    /** Find the key's providers. The caller chooses the query id, which must be unique among running queries. */
     public record FindProviders(Hash256 key, long queryId) implements Input {}
 
-    /** Who is closest to the target? */
+    /** Find the nodes closest to the target. */
     public record FindNode(Hash256 target, long queryId) implements Input {}
 
     /** The query's answers are no longer wanted. */
     public record StopQuery(long queryId) implements Input {}
 
-    /** We are reached elsewhere now; what is announced will be told again. */
+    /** Our addresses have changed, so all records are announced again. */
     public record Moved(List<Endpoint> endpoints) implements Input {
         public Moved {
             endpoints = List.copyOf(endpoints);
@@ -122,13 +130,13 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     /** The deadline has come. */
     public record Tick() implements Input {}
 
-    /** What to do. */
+    /** An action for the driver. */
     public sealed interface Effect {}
 
-    /** Ask the contact; who answers must be it. */
+    /** Query the contact. The responder must have the contact's id. */
     public record Ask(long requestId, Contact contact, Frame request) implements Effect {}
 
-    /** Ask whoever is there. */
+    /** Query an endpoint whose node id is unknown. */
     public record AskEndpoint(long requestId, Endpoint endpoint, Frame request) implements Effect {}
 
     public record Respond(long requestId, Frame response) implements Effect {}
@@ -136,22 +144,22 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     /** Records new to the query, all verified; newer ones of the same provider replace older ones. */
     public record ProvidersFound(long queryId, Hash256 key, List<SignedRecord> records) implements Effect {}
 
-    /** The closest nodes that live, closest first; ends the query. */
+    /** The closest live nodes, closest first. This ends the query. */
     public record NodesFound(long queryId, List<Contact> closest) implements Effect {}
 
-    /** No more providers will be found; how many were. */
+    /** The query has ended, with this many providers found. */
     public record QueryDone(long queryId, int providerCount) implements Effect {}
 
-    /** So many nodes, without this one, keep the record. Told after each republishing too. */
+    /** This many other nodes store the record. The effect also follows each republication. */
     public record Announced(Hash256 key, int holderCount) implements Effect {}
 
-    /** Joined; so many contacts are known. */
+    /** The node has joined, and knows this many contacts. */
     public record Bootstrapped(int contactCount) implements Effect {}
 
     /** No bootstrap endpoint has answered yet; the next try comes after the pause. */
     public record BootstrapWaiting(int tries, long pauseNanos) implements Effect {}
 
-    /** None answered in so many tries. Said once; with keepTrying it goes on trying. */
+    /** No bootstrap answered in this many tries. The effect comes once; with keepTrying the tries continue. */
     public record BootstrapFailed(int tries) implements Effect {}
 
     private sealed interface Purpose {}
@@ -247,7 +255,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private long nowNanos;
 
     /**
-     * @param ownEndpoints where others reach this node; may be empty until {@link Moved}, and nothing is told before
+     * @param ownEndpoints where others reach this node; if empty, nothing is announced until {@link Moved}
      * @param epochSecondsAtZero seconds since 1970 when nowNanos was 0
      * @param signer signs with this node's key
      */
@@ -370,7 +378,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         return closest.subList(0, Math.min(KBucket.K, closest.size()));
     }
 
-    /** At a full bucket a ping causes no ping. Else each would cause others in turn, and a large network would never fall quiet. */
+    /**
+     * At a full bucket, a ping triggers no further ping. Otherwise pings would cascade, and a large network would never
+     * fall quiet.
+     */
     private void heardFrom(NodeId from, List<Endpoint> endpoints, boolean byPing) {
         if (endpoints.isEmpty() || endpoints.size() > Contact.MAX_ENDPOINTS || from.equals(self)) {
             return;
@@ -556,7 +567,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
     }
 
-    /** Those that came before there was anybody to ask. */
+    /** Starts the queries that arrived before any contact was known. */
     private void startWaitingQueries() {
         List<Long> waiting = List.copyOf(waitingQueries);
         waitingQueries.clear();
@@ -616,7 +627,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
     }
 
-    /** Our own record, signed anew, in our own store. */
+    /** Signs our own record again, and puts it into our own store. */
     private @Nullable SignedRecord keepOwn(Hash256 key) {
         byte[] payload = republisher.payload(key);
         if (payload == null || ownEndpoints.isEmpty()) {
@@ -690,8 +701,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     /**
-     * A node that is new to us gets the records it should keep (paper, section 2.5): our own, and those of which we are the
-     * closest holder that we know, so that not everybody sends the same.
+     * Sends a new contact the records that it should store (paper, section 2.5). These are our own, and those of which
+     * we are the closest known holder, so that not every holder sends the same.
      */
     private void handOver(Contact newcomer) {
         int handed = 0;
@@ -743,7 +754,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         }
     }
 
-    /** Returns false if the question is under way already. */
+    /** Returns false if the query is already in flight. */
     private boolean askToJoin(Contact contact) {
         boolean isAsked = !contact.id().equals(self) && askedToJoin.add(contact.id());
         if (isAsked) {
@@ -758,7 +769,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         effects.add(new AskEndpoint(id, endpoint, new Frame.FindNode(self.hash())));
     }
 
-    /** @param isFoundAgain a contact from before a restart or a sleep answers, through which this node joins anew */
+    /**
+     * @param isFoundAgain whether the responder is a contact from before a restart or sleep, through which this node
+     *     rejoins
+     */
     private void joinAnswered(Contact contact, Frame response, boolean isFoundAgain) {
         askedToJoin.remove(contact.id());
         silentSinceJump.removeIf(silent -> silent.id().equals(contact.id()));
@@ -779,7 +793,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         Operation operation = start(self.hash(), new Refresh(true));
         for (Contact hint : contacts) {
             operation.lookup.suggest(hint);
-            // The lookup will ask all of a small network, three at a time. This makes their connections side by side.
+            // The lookup will query all of a small network, three at a time. This opens their connections in parallel.
             if (contacts.size() < KBucket.K && !hint.id().equals(self) && !table.hasAnswered(hint.id())) {
                 checkLife(hint);
             }
@@ -820,8 +834,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     /**
-     * Looks up a random id in each bucket that has few contacts (paper, section 2.3, last paragraph). The buckets beyond that of the K-th
-     * closest contact are left out: the lookup of our own id meets all their nodes, and in a small network it meets everybody.
+     * Looks up a random id in each bucket that has few contacts (paper, section 2.3, last paragraph). The buckets
+     * beyond that of the K-th closest contact are left out: the lookup of our own id meets all their nodes, and in a
+     * small network it meets every node.
      */
     private void refreshBuckets() {
         List<Contact> closest = table.closest(self.hash(), KBucket.K);
@@ -840,7 +855,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             boolean known = table.closest(self.hash(), Integer.MAX_VALUE).stream()
                     .anyMatch(contact -> contact.endpoints().contains(endpoint));
             if (!known) {
-                askEndpoint(endpoint); // heals a swarm that was cut in two
+                askEndpoint(endpoint); // This heals a partitioned swarm.
             }
         }
     }
@@ -859,8 +874,9 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     /**
-     * Others have dropped or refused our records, and may have forgotten us. It takes several rounds, because a machine wakes before its
-     * network does, and loses the contacts that it asks until then.
+     * Rejoins after a sleep or clock change, since others may have dropped our records and forgotten us. It takes
+     * several rounds, because a machine wakes before its network does, and loses the contacts that it queries until
+     * then.
      */
     private void recover() {
         boolean goesOn = --recoveryRoundsLeft > 0 && !silentSinceJump.isEmpty();

@@ -9,20 +9,23 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 
 /**
- * One iterative lookup (paper, section 2.3): asks the closest candidates, {@link #ALPHA} at a time, until the {@link KBucket#K}
- * closest that live have answered. Ends after {@link #MAX_ASKED} questions at the latest, whatever others say.
+ * One iterative lookup (paper, section 2.3): asks the closest candidates, {@link #ALPHA} at a time, until the
+ * {@link KBucket#K} closest live ones have answered. It ends after at most {@link #MAX_ASKED} queries.
  *
- * <p>That rule alone lets one liar end a lookup: it names K accomplices near the target, and they crowd out what honest nodes named.
- * So the lookup also follows <em>leads</em>, however far they are: the closest contacts of the own table, and the closest that each
- * answer names. An honest chain of referrals then ends only where all leads of its nodes are liars.
+ * <p>That rule alone lets one malicious node end a lookup: it names K accomplices near the target, and they crowd out
+ * what honest nodes named. So the lookup also follows <em>leads</em>, however far they are: the closest contacts of the
+ * own table, and the closest that each answer names. An honest chain of referrals then ends only where all leads of its
+ * nodes are malicious.
  */
 final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     static final int ALPHA = 3;
 
-    /** Who is silent this long no longer holds up the others; its answer still counts while the lookup goes on. */
+    /**
+     * A node that is silent for this long no longer holds up the others. Its answer still counts while the lookup runs.
+     */
     static final long PATIENCE_NANOS = 1_000_000_000L;
 
-    /** So many contacts of the own table are leads, and so many of each answer. */
+    /** The number of leads from the own table, and from each answer. */
     static final int OWN_LEADS = 6;
 
     static final int NAMED_LEADS = 3;
@@ -30,10 +33,10 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     static final int MAX_ASKED = 256;
     static final int MAX_CANDIDATES = 1024;
 
-    /** After so many dead contacts and not more living ones, what a node tells is tried last. */
+    /** A node's referrals are tried last once this many were dead and no more were alive. */
     static final int MAX_DEAD_HINTS = 3;
 
-    /** So many of those are tried in one lookup: liars cost seconds, not minutes. */
+    /** The most doubtful referrals per lookup, so that an attack costs seconds instead of minutes. */
     static final int MAX_DOUBTFUL_ASKED = 2 * KBucket.K;
 
     /** The same bound once K nodes have answered, so that the lookup has a result without them. */
@@ -113,7 +116,7 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
         }
     }
 
-    /** One more candidate, by hearsay; before the start. */
+    /** Adds an unverified candidate before the lookup starts. */
     void suggest(Contact contact) {
         learn(contact, new Standing());
     }
@@ -182,10 +185,11 @@ final class Lookup implements Machine<Lookup.Input, Lookup.Effect> {
     }
 
     /**
-     * Asks among the K closest that live or may live.
+     * Queries among the K closest that are or may be alive.
      *
-     * @param doubtful also those that doubtful nodes named: last, but not never, since a swarm may have died around an honest one
-     * @return whether an answer is still to come
+     * @param doubtful whether to include the referrals of doubtful nodes, since a swarm may have died around an honest
+     *     one
+     * @return whether an answer is still pending
      */
     private boolean choose(boolean doubtful, long nowNanos, List<Effect> effects) {
         int doubtfulAllowed = answered < KBucket.K ? MAX_DOUBTFUL_ASKED : MAX_DOUBTFUL_ASKED_AFTER_K;

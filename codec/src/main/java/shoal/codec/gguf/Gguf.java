@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
 /**
- * What the header of a GGUF file says. Immutable; holds no tensor data and no file.
+ * What the header of a GGUF file says. It is immutable, and holds no tensor data and no file.
  *
- * <p>The typed look-ups give the key's name with every complaint. A number may be of any integer or floating-point type,
- * since writers differ there. A list that repeats one measure for every layer reads as that number.
+ * <p>The typed look-ups name the key in every error. A number may be of any integer or floating-point type, since
+ * writers differ there. A list that repeats one measure for every layer reads as that number.
  */
 public final class Gguf {
     public static final int DEFAULT_ALIGNMENT = 32;
@@ -73,7 +73,7 @@ public final class Gguf {
         return tensor;
     }
 
-    /** A power of two; every tensor starts at a multiple of it behind {@link #dataOffset}. */
+    /** A power of two; every tensor starts at a multiple of it after {@link #dataOffset}. */
     public int alignment() {
         return alignment;
     }
@@ -88,7 +88,7 @@ public final class Gguf {
         return dataOffset + tensor.offset();
     }
 
-    /** The byte behind the last tensor, without padding; the data section's start if there is no tensor. */
+    /** The byte after the last tensor, without padding; the data section's start if there is no tensor. */
     public long dataEnd() {
         long end = dataOffset;
         for (TensorInfo tensor : tensors) {

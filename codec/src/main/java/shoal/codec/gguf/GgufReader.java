@@ -17,8 +17,8 @@ import java.util.SequencedMap;
 import shoal.codec.base.MalformedException;
 
 /**
- * Reads the header of a GGUF file, version 2 or 3, little-endian (ggml's docs/gguf.md). Everything in it is hostile: no count is
- * believed before that many bytes are there, and what is kept stays under a small multiple of the bytes read.
+ * Reads the header of a GGUF file, version 2 or 3, little-endian (ggml's docs/gguf.md). The input is untrusted: no
+ * count is believed before that many bytes are present, and memory use stays under a small multiple of the bytes read.
  *
  * <p>A {@link MalformedException} names the byte at which the file is wrong, what was found and what is allowed.
  */
@@ -65,14 +65,18 @@ public final class GgufReader {
 
     /** What the first bytes of a file tell. */
     public sealed interface Start {
-        /** The header is here and right. */
+        /** The header is complete and valid. */
         record Whole(Gguf gguf) implements Start {}
 
-        /** The header goes on; at least the first neededBytes of the file are needed, more than were given. */
+        /** The header is incomplete, and needs at least the file's first neededBytes. */
         record Partial(long neededBytes) implements Start {}
     }
 
-    /** Reads the header of a whole file. Nothing of the result refers to the segment. @throws MalformedException if it is none */
+    /**
+     * Reads the header of a whole file. Nothing of the result refers to the segment.
+     *
+     * @throws MalformedException if it is not valid GGUF
+     */
     public static Gguf read(MemorySegment file) {
         return switch (readStart(file, file.byteSize())) {
             case Start.Whole(Gguf gguf) -> gguf;
@@ -80,7 +84,10 @@ public final class GgufReader {
         };
     }
 
-    /** As {@link #read(MemorySegment)}. A refusal begins with the file's name, and tells a {@link RawPart} from a broken download. */
+    /**
+     * As {@link #read(MemorySegment)}. A refusal begins with the file's name, and distinguishes a {@link RawPart} from
+     * a broken download.
+     */
     public static Gguf read(MemorySegment file, String fileName) {
         try {
             return read(file);
@@ -346,7 +353,7 @@ public final class GgufReader {
         return count;
     }
 
-    /** Refuses a file that ends before the next size bytes; asks for more where only they are not here yet. */
+    /** Throws if the file ends within the next size bytes, or asks for more if they have only not arrived yet. */
     private void need(String what, long size) {
         if (size > limit - position) {
             throw pastEnd(what, grouped(size) + " bytes");
@@ -386,7 +393,7 @@ public final class GgufReader {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** Not an error: the header goes on behind the bytes that were given. */
+    /** Signals that the header continues beyond the given bytes. This is not an error. */
     private static final class MoreBytesNeeded extends RuntimeException {
         private static final long serialVersionUID = 1L;
         private final long count;

@@ -174,7 +174,7 @@ public sealed interface MetadataValue {
      * there, and strings that are not UTF-8 survive being written again. The accessors decode at each call.
      */
     final class Array implements MetadataValue {
-        /** How deep arrays may lie in arrays; the outermost counts. */
+        /** The deepest nesting of arrays, counting the outermost. */
         public static final int MAX_DEPTH = 4;
 
         private final Type elementType;
@@ -182,7 +182,10 @@ public sealed interface MetadataValue {
         private final byte[] payload;
         private final List<Array> nested;
 
-        /** Takes over payload: the elements as they stand in the file, behind the count; empty if nested holds them. */
+        /**
+         * Takes ownership of payload, which holds the elements as in the file, after the count. It is empty if nested
+         * holds them.
+         */
         Array(Type elementType, int size, byte[] payload, List<Array> nested) {
             this.elementType = elementType;
             this.size = size;
@@ -316,7 +319,7 @@ public sealed interface MetadataValue {
             return out;
         }
 
-        /** The elements' bytes as the file has them; empty for an array of arrays. Not a copy: read only. */
+        /** The elements' bytes as the file has them; empty for an array of arrays. The caller must not change them. */
         byte[] payload() {
             return payload;
         }

@@ -8,10 +8,12 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
 /**
- * Decides which tensors go to which shard: each shard gets consecutive layers, the first also the embedding, the last the
- * output head (the embedding again where the head is tied to it), and every shard what all stages need, such as rope_freqs. In no
- * other split has a token to pass fewer bytes in the shard where it passes most, which is all of them but the embedding, of which it takes
- * one row; among those, the shards are made as even as going from front to back allows.
+ * Decides which tensors go to which shard. Each shard gets consecutive layers and the tensors that all stages need,
+ * such as rope_freqs. The first also gets the embedding, and the last the output head, which is the embedding again if
+ * they are tied.
+ *
+ * <p>The split minimises the bytes that a token reads in the heaviest shard, counting one row of the embedding. Among
+ * such splits, the shards are as even as a front-to-back pass allows.
  */
 public final class SplitPlanner {
     private SplitPlanner() {}
@@ -43,8 +45,8 @@ public final class SplitPlanner {
     /**
      * Plans shards with these layers.
      *
-     * @param ranges in order, one behind the other, all layers
-     * @throws MalformedException if they don't cover the model's layers so
+     * @param ranges consecutive ranges that cover all layers
+     * @throws MalformedException if they do not
      */
     public static SplitPlan plan(
             Gguf model, Hash256 modelRoot, String modelName, long modelSize, List<LayerRange> ranges) {
@@ -198,7 +200,10 @@ public final class SplitPlanner {
         return low;
     }
 
-    /** Per layer, how few ranges of at most limit hold it and all behind it; 0 behind the last. No layer weighs more. */
+    /**
+     * Returns for each layer the fewest ranges of at most limit that hold it and all later layers, and 0 after the
+     * last. No layer may exceed the limit.
+     */
     private static int[] rangesNeeded(long[] weights, long limit) {
         var needed = new int[weights.length + 1];
         int end = weights.length;

@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Who has which experts of one file, and what each source was measured to cost. Experts are counted as in
- * {@link ExpertRegistry#indexOf}. It has no clock of its own. Safe for several threads.
+ * Tracks which peers have which experts of one file, and each source's measured cost. Experts are numbered as in
+ * {@link ExpertRegistry#indexOf}. The table has no clock of its own, and is thread-safe.
  */
 public final class HolderTable {
-    /** Nanoseconds a byte until a source is measured. The own disk is tried first. */
+    /** The assumed nanoseconds per byte until a source is measured. The local disk is tried first. */
     private static final double MEMORY_GUESS = 1;
 
     private static final double DISK_GUESS = 2;
@@ -26,13 +26,13 @@ public final class HolderTable {
     private static final long DISTRUST_NANOS = Duration.ofMinutes(10).toNanos();
     private static final int MOST_GONE = 64;
 
-    /** Each expert that a peer is sending makes it so much dearer, so that equal holders share the work. */
+    /** Each expert that a peer is sending raises its cost by this share, so that equal holders share the work. */
     private static final double QUEUEING = 0.5;
 
     private final Map<NodeId, Holder> holders = new LinkedHashMap<>();
     private final Measured ownDisk = new Measured();
 
-    /** For each expert, what computing it elsewhere has cost of late, in nanoseconds. */
+    /** For each expert, what computing it elsewhere has recently cost, in nanoseconds. */
     private final Map<Integer, Double> rents = new HashMap<>();
 
     private long rentals;
@@ -51,7 +51,8 @@ public final class HolderTable {
         boolean silent;
         boolean gone;
 
-        @Nullable Long liedNanos;
+        @Nullable
+        Long liedNanos;
 
         boolean isSuspect(long nowNanos) {
             return silent || hasLied(nowNanos);
@@ -85,7 +86,7 @@ public final class HolderTable {
         holder.gone = false;
     }
 
-    /** Remembers who had what when an earlier stage of the same file was closed. */
+    /** Takes over the holdings that an earlier stage of the same file knew. */
     public void inherit(HolderTable earlier) {
         Map<NodeId, Holder> known;
         synchronized (earlier) {
@@ -106,12 +107,15 @@ public final class HolderTable {
         }
     }
 
-    /** It is asked last until it tells again what it has. */
+    /** Ranks a silent peer last until it announces its experts again. */
     public synchronized void silent(NodeId peer) {
         holder(peer).silent = true;
     }
 
-    /** For a while it computes nothing and is asked last. Its bytes are verified like all others, so asking it is safe. Says whether that is news. */
+    /**
+     * Penalises a peer that sent wrong data: for a while it computes nothing and is asked last. Its bytes are verified,
+     * so asking it is safe. Returns whether the penalty is new.
+     */
     public synchronized boolean lied(NodeId peer, long nowNanos) {
         Holder holder = holder(peer);
         boolean isNews = !holder.hasLied(nowNanos);
@@ -134,7 +138,7 @@ public final class HolderTable {
         }
     }
 
-    /** A holder that was forgotten meanwhile learns in vain. */
+    /** Updates to a holder that was forgotten meanwhile have no effect. */
     private Holder holder(NodeId peer) {
         return Objects.requireNonNullElseGet(holders.get(peer), Holder::new);
     }
@@ -228,7 +232,10 @@ public final class HolderTable {
         rents.remove(index);
     }
 
-    /** Who had the expert last and what became of that peer, as a clause. A peer that has dropped it from its cache counts least. */
+    /**
+     * Describes the expert's last holder and its fate, as a clause. A peer that has dropped it from its cache counts
+     * least.
+     */
     public synchronized String lastHolder(int index, Predicate<NodeId> allowed, long nowNanos) {
         return holders.entrySet().stream()
                 .filter(each -> each.getValue().ever.get(index))

@@ -19,8 +19,8 @@ import shoal.codec.base.Throttle;
 import shoal.codec.metainfo.Bencode;
 
 /**
- * A node of the Mainline DHT. It keeps a routing table for each address family (BEP 32), answers others, and looks up and announces the
- * torrents that it is told to track, again and again.
+ * A node of the Mainline DHT. It keeps a routing table for each address family (BEP 32), answers others, and looks up
+ * and announces the torrents that it tracks, periodically.
  */
 public final class MainlineNode implements Machine<MainlineNode.Input, MainlineNode.Effect> {
     private static final long SECOND = 1_000_000_000L;
@@ -40,7 +40,10 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
     /** @param datagram valid during the call */
     public record Received(PeerAddress from, ByteBuffer datagram) implements Input {}
 
-    /** The nodes to ask while few others are known. They are not entered in a table, since everybody asks them. */
+    /**
+     * The bootstrap nodes, which are asked while few others are known. They enter no routing table, since every client
+     * asks them.
+     */
     public record Routers(List<PeerAddress> addresses) implements Input {}
 
     /** @param port where this machine takes connections; 0 to look up without announcing */
@@ -126,7 +129,10 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         self.dueNanos = Long.MAX_VALUE;
     }
 
-    /** Whether an address may be learned from a node, or told to it. The internet must not steer this machine into its own network. */
+    /**
+     * Whether an address may be learned from a node, or sent to it. The internet must not steer this machine into its
+     * own network.
+     */
     static boolean mayPass(PeerAddress node, PeerAddress address) {
         return address.isUnicast() && (address.isLoopback() ? node.isLoopback() : node.isLocal() || !address.isLocal());
     }
@@ -229,7 +235,7 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         topic.running = tables.size();
         topic.answers = 0;
         topic.announcedTo = 0;
-        if (topic.infoHash != null) { // In a small DHT this node may be the only one that was told.
+        if (topic.infoHash != null) { // In a small DHT, this node may be the only one that stores the peers.
             List<PeerAddress> kept = responder.peersOf(topic.infoHash, nowNanos);
             if (!kept.isEmpty()) {
                 effects.add(new Found(topic.infoHash, kept));

@@ -83,7 +83,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         return members.size() >= MAX_MEMBERS || members.size() + removed.size() >= MAX_SERIALS;
     }
 
-    /** The wish, with a number behind it if another machine has that name. */
+    /** Returns the wanted name, with a number appended if another machine has it. */
     public String freeName(String wish, NodeId machine) {
         String name = Member.nameOf(wish);
         return Stream.iterate(1, number -> number + 1)
@@ -160,7 +160,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
                         && member.canStandBy()
                         && member.right().includes(Right.COMPUTE))
                 .max(Comparator.comparing(
-                        Member::right)) // The one that stands by keeps the post; else it is the first.
+                        Member::right)) // The current standby keeps the role. Otherwise the first candidate gets it.
                 .orElse(null);
         var all = new ArrayList<>(left);
         for (int i = 1; i < all.size(); i++) {

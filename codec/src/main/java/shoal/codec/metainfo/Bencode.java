@@ -14,8 +14,8 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 
 /**
- * Bencoding (BEP 3), read strictly: keys sorted and each there once, integers without leading zeros or a minus zero. So each
- * value has one form alone, and {@link #encode} gives back the bytes that were read.
+ * Bencoding (BEP 3), read strictly: keys sorted and each there once, integers without leading zeros or a minus zero. So
+ * each value has exactly one encoding, and {@link #encode} gives back the bytes that were read.
  *
  * <p>Byte strings and keys are held as ISO 8859-1, one character a byte: they compare as their bytes do.
  */
@@ -55,7 +55,7 @@ public sealed interface Bencode {
             return latin1.length();
         }
 
-        /** The bytes read as UTF-8, null if they are none. */
+        /** Returns the bytes as UTF-8 text, or null if they are not valid UTF-8. */
         public @Nullable String text() {
             try {
                 return StandardCharsets.UTF_8
@@ -127,7 +127,7 @@ public sealed interface Bencode {
         return value;
     }
 
-    /** A value, and the index of the byte behind it. */
+    /** A value, and the index of the byte after it. */
     record Prefix(Bencode value, int end) {}
 
     /**
@@ -244,7 +244,7 @@ public sealed interface Bencode {
             return latin1;
         }
 
-        /** Reads digits, perhaps behind a minus, up to the end sign. */
+        /** Reads digits, with an optional minus, up to the end character. */
         private long number(char end) {
             int start = position;
             boolean negative = peek() == '-';

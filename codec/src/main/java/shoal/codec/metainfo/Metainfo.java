@@ -14,8 +14,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 
 /**
- * A v2 torrent of one file (BEP 52), its piece layer checked: all that is needed to fetch the file and verify each piece. The
- * content's identity is {@link #piecesRoot}; the info-hash covers the name and the piece length too. Immutable.
+ * A v2 torrent of one file (BEP 52) with a verified piece layer, which is all that is needed to fetch the file and
+ * verify each piece. {@link #piecesRoot} identifies the content, while the info-hash also covers the name and the piece
+ * length. Instances are immutable.
  */
 public final class Metainfo {
     /** Bytes of an info dictionary; a hybrid's carries SHA-1 hashes, ours about 200. */
@@ -34,12 +35,13 @@ public final class Metainfo {
     private final @Nullable Provisional provisional;
 
     /**
-     * What a file is fetched by when no v2 tree is to be had: the whole pieces of a v1 torrent that cover it. Its pieces root is a
-     * stand-in that no peer knows, until the file is whole and has been hashed.
+     * The whole pieces of a v1 torrent that cover a file, used when no v2 tree is available. Until the file is complete
+     * and hashed, its pieces root is a placeholder that no peer knows.
      *
      * @param offset where the file begins in the first of these pieces
-     * @param expected the pieces root or v2-only info-hash that the file must turn out to have; null if nobody has said one
-     * @param sha1s 20 bytes a piece; read only
+     * @param expected the pieces root or v2-only info-hash that the file must turn out to have, or null if none is
+     *     known
+     * @param sha1s 20 bytes per piece; read only
      */
     public record Provisional(
             long offset, long length, @Nullable Hash256 expected, byte[] sha1s) {
@@ -49,7 +51,7 @@ public final class Metainfo {
             return Hash160.of(digest.digest(), 0).equals(Hash160.of(sha1s, piece * Hash160.SIZE_BYTES));
         }
 
-        /** Whether the file that came of it is the expected one. */
+        /** Returns whether the completed file is the expected one. */
         public boolean allows(Metainfo file) {
             return expected == null || expected.equals(file.piecesRoot) || expected.equals(file.infoHash.hash());
         }
@@ -75,7 +77,11 @@ public final class Metainfo {
         infoHash = InfoHash.ofInfo(infoBytes);
     }
 
-    /** Of a file that was hashed here. @throws MalformedException if the name is no {@link #checkName file name} */
+    /**
+     * Describes a file that was hashed here.
+     *
+     * @throws MalformedException if the name is no {@link #checkName file name}
+     */
     public static Metainfo of(String name, MerkleTree.Result tree) {
         checkName(name);
         Bencode.Dict file = Bencode.Dict.of(Map.of(
@@ -96,7 +102,11 @@ public final class Metainfo {
         return new Metainfo(name, tree.pieces(), tree.piecesRoot(), tree.pieceLayer(), info.encode());
     }
 
-    /** Of one file of a v1 or hybrid torrent, by its SHA-1 hashes. @throws MalformedException if the name is no {@link #checkName file name} */
+    /**
+     * Describes one file of a v1 or hybrid torrent, by its SHA-1 hashes.
+     *
+     * @throws MalformedException if the name is no {@link #checkName file name}
+     */
     public static Metainfo provisional(TorrentInfo torrent, TorrentInfo.File file, @Nullable Hash256 expected) {
         Pieces all = torrent.pieces();
         int first = (int) (file.offset() / all.pieceLength());
@@ -156,7 +166,11 @@ public final class Metainfo {
         return of(name, new MerkleTree.Result(pieces, piecesRoot, pieceLayer));
     }
 
-    /** The same content under another name, and so with another info-hash. @throws MalformedException if it is no {@link #checkName file name} */
+    /**
+     * Returns the same content under another name, and so with another info-hash.
+     *
+     * @throws MalformedException if it is no {@link #checkName file name}
+     */
     public Metainfo named(String other) {
         return other.equals(name) || isProvisional()
                 ? this
@@ -164,8 +178,8 @@ public final class Metainfo {
     }
 
     /**
-     * Of an info dictionary and a piece layer from a stranger; the caller compares {@link #infoHash} or {@link #piecesRoot} with
-     * the one that was asked for.
+     * Parses an untrusted info dictionary and piece layer. The caller compares {@link #infoHash} or {@link #piecesRoot}
+     * with the one that was asked for.
      *
      * @param pieceLayer empty for a file of one piece
      * @throws MalformedException if they are no torrent of one file, or the layer does not hash to the root
@@ -174,7 +188,11 @@ public final class Metainfo {
         return ofInfo(infoBytes, pieceLayer, BlockHasher.plain());
     }
 
-    /** The same. @param hasher computes the tree over the layer */
+    /**
+     * As {@link #ofInfo(byte[], byte[])}.
+     *
+     * @param hasher computes the tree over the layer
+     */
     public static Metainfo ofInfo(byte[] infoBytes, byte[] pieceLayer, BlockHasher hasher) {
         if (infoBytes.length > MAX_INFO_BYTES) {
             throw new MalformedException("info has " + infoBytes.length + " bytes, allowed 1.." + MAX_INFO_BYTES);
@@ -186,7 +204,11 @@ public final class Metainfo {
         return metainfo;
     }
 
-    /** Reads a .torrent file. @throws MalformedException if it is none, or has not exactly one file */
+    /**
+     * Reads a .torrent file.
+     *
+     * @throws MalformedException if it is malformed, or does not have exactly one file
+     */
     public static Metainfo parse(byte[] torrent) {
         return of(Torrent.parse(torrent));
     }
@@ -211,8 +233,8 @@ public final class Metainfo {
     }
 
     /**
-     * Refuses what is no plain file name: empty, more than 255 bytes, {@code .}, {@code ..}, or with a slash, a backslash, a colon
-     * or a control character.
+     * Rejects anything but a plain file name: empty, more than 255 bytes, {@code .}, {@code ..}, or with a slash, a
+     * backslash, a colon or a control character.
      *
      * @throws MalformedException with the name
      */
@@ -287,10 +309,10 @@ public final class Metainfo {
     }
 
     /**
-     * Which of several pieces these leaves make, by index in pieceNumbers.
+     * Verifies several pieces, and returns the indexes into pieceNumbers of the correct ones.
      *
-     * @param leafHashes 32 bytes for each block of each piece, piece behind piece; overwritten
-     * @param hasher computes the trees of all whole pieces side by side
+     * @param leafHashes 32 bytes for each block, piece after piece; they are overwritten
+     * @param hasher computes the trees of all whole pieces together
      */
     public BitSet arePieces(int[] pieceNumbers, byte[] leafHashes, BlockHasher hasher) {
         var right = new BitSet();

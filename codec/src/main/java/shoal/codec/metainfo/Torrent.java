@@ -147,7 +147,7 @@ public record Torrent(
         return clean.toString();
     }
 
-    /** A hybrid torrent lists its files a second time, as version 1 has it: both lists must say the same (BEP 52). */
+    /** A hybrid torrent lists its files a second time, in version 1's form, and both lists must agree (BEP 52). */
     static final class HybridCheck {
         static void check(Bencode.Dict info, String name, int pieceLength, FileTree files) {
             var expected = new ArrayList<FileTree.Entry>();

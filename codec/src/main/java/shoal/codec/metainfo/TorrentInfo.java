@@ -14,8 +14,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 
 /**
- * The info dictionary of any torrent: version 1 (BEP 3), version 2 or hybrid (BEP 52), with any number of files. The files lie one
- * behind the other in one space of pieces. Immutable.
+ * The info dictionary of any torrent: version 1 (BEP 3), version 2 or hybrid (BEP 52), with any number of files. The
+ * files lie consecutively in one space of pieces. Instances are immutable.
  */
 public final class TorrentInfo {
     /** The piece length of 128 KiB gives a torrent of 50 GB this much. */
@@ -28,7 +28,7 @@ public final class TorrentInfo {
      * One file. Padding (BEP 47) is not listed: it is the gap between two files, and reads as zeros.
      *
      * @param index in the torrent's own list, which a magnet link's {@code so=} refers to
-     * @param path below the torrent's folder, with slashes; it is a stranger's text and no path of this machine
+     * @param path below the torrent's folder, with slashes; it is untrusted text and must not be used as a local path
      * @param offset in the space of pieces
      * @param root null in a v1 torrent, and for an empty file
      */

@@ -102,7 +102,11 @@ public record TorrentLink(
         }
     }
 
-    /** The same for an address that the user typed. @throws MalformedException if it is none */
+    /**
+     * Parses a tracker's address that the user typed.
+     *
+     * @throws MalformedException if it is not one
+     */
     public static URI parseTracker(String text) {
         return tracker(text)
                 .orElseThrow(() -> new MalformedException("'" + WebAddress.shown(text)
@@ -168,7 +172,7 @@ public record TorrentLink(
                 .toList();
     }
 
-    /** The hash to ask Shoal's peers for; null for a v1 torrent of somebody else's making. */
+    /** The hash to ask Shoal's peers for; null for a v1 torrent that another program made. */
     public @Nullable Hash256 hashForShoal() {
         return shoalHash != null ? shoalHash : v2Hash == null ? null : v2Hash.hash();
     }

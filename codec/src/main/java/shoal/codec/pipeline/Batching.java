@@ -11,27 +11,28 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.Slice;
 
 /**
- * Cuts what is ready into micro-batches of like length. Tokens of those who wait for their next one come first, an equal share in each
- * micro-batch; beside them goes a part of one prompt, which {@link PartSizing} keeps so short that the step takes less than twice as long.
- * A sequence is in one micro-batch at a time, but for the parts of a prompt and for guesses that {@link RunAhead run ahead}.
+ * Forms micro-batches of similar length from the ready work. Decode tokens come first, divided evenly among the
+ * micro-batches. A chunk of one prompt goes beside them, and {@link PartSizing} keeps it short enough that the step
+ * takes less than twice as long. A sequence is in one micro-batch at a time, except for prompt chunks and for drafts
+ * that {@link RunAhead run ahead}.
  */
 final class Batching {
-    /** While nothing is known about times. */
+    /** The chunk size before any time has been measured. */
     private static final int FIRST_CHUNK = 64;
 
     private static final int LEAST_CHUNK = 16;
     static final int MOST_CHUNK = 256;
 
-    /** From here on, guesses pay. */
+    /** Speculative decoding pays from this link time on. */
     static final int SLOW_LINK_MICROS = 3000;
 
-    /** A pause between two parts is negligible if a part takes so many times as long. */
+    /** A pause between two chunks is negligible if a chunk takes this many times as long. */
     private static final int NEGLIGIBLE = 100;
 
     /** A refill of more positions takes turns with other work. */
     private static final int LONG_REFILL = 8 * MOST_CHUNK;
 
-    /** Answers too short to be measured hold a prompt up for so many steps at most. */
+    /** Answers that are too short to be measured delay a prompt by at most this many steps. */
     private static final int MOST_UNMEASURED = 4;
 
     private final Residents residents;
@@ -55,7 +56,7 @@ final class Batching {
     private int unmeasured;
     private boolean refillYields;
 
-    /** What the last part that had a micro-batch for itself took. */
+    /** The time of the last chunk that had a micro-batch to itself. */
     private long partMicros = Long.MAX_VALUE;
 
     Batching(Residents residents, CostModel cost, Drafting drafting, RunAhead runAhead) {
@@ -76,7 +77,7 @@ final class Batching {
         return List.copyOf(slices);
     }
 
-    /** What was chosen last, as it goes out. */
+    /** Builds the micro-batch from the slices that were chosen last. */
     MicroBatch batch(int number, long nowNanos, long patienceNanos) {
         var batch = new MicroBatch(number, slices(), List.copyOf(sequences), refill, nowNanos, patienceNanos);
         batch.hasPart = hasPart;
@@ -90,7 +91,7 @@ final class Batching {
         return batch;
     }
 
-    /** @param micros that it took through all stages, without waiting for other micro-batches */
+    /** @param micros its time through all stages, without waiting for other micro-batches */
     void learn(MicroBatch batch, List<Integer> busyMicros, double micros) {
         if (batch.runsAhead()) {
             return;
@@ -125,9 +126,9 @@ final class Batching {
     }
 
     /**
-     * Micro-batches that are to be under way: one per stage, and one more where what lies between the stages takes longer than a
-     * micro-batch more, or where prompts alone are computed. A single stage gets no second part unless that saves time, because a new
-     * request would wait for both.
+     * Returns how many micro-batches should be in flight: one per stage, plus one if the links take longer than another
+     * micro-batch, or if only prompts are running. A single stage gets a second chunk only if that saves time, because
+     * a new request would wait for both.
      */
     int limit() {
         boolean oneMore = decoding() == 0
@@ -147,7 +148,11 @@ final class Batching {
         return count;
     }
 
-    /** Fills slices and sequences with what stages that took over lack. @return false if nothing does */
+    /**
+     * Chooses slices that refill the stages after a failover.
+     *
+     * @return false if there is nothing to refill
+     */
     boolean nextRefill() {
         clear();
         return fillUp();
@@ -167,12 +172,20 @@ final class Batching {
         stepMicros = 0;
     }
 
-    /** Fills slices and sequences with what is to be computed next. @return false if nothing is ready */
+    /**
+     * Chooses the slices of the next micro-batch.
+     *
+     * @return false if nothing is ready
+     */
     boolean next(int limit) {
         return refillYields ? nextWork(limit) || nextRefill() : nextRefill() || nextWork(limit);
     }
 
-    /** Fills slices and sequences with guesses behind those on their way. A prompt or a refill comes first. @return false if there are none */
+    /**
+     * Chooses further draft tokens behind those in flight. A prompt or a refill takes priority.
+     *
+     * @return false if there are none
+     */
     boolean nextGuesses() {
         clear();
         if (!runAhead.isEnabled() || decoding() < residents.active().size()) {
@@ -220,8 +233,8 @@ final class Batching {
     }
 
     /**
-     * Drafted tokens behind a token. Only where the way between stages takes long, and then as many as take no longer to compute than the
-     * way does: if they were right, the way was gone once instead of so many times.
+     * Returns how many draft tokens follow a real one. Drafts are used only over slow links, and only as many as can be
+     * computed in the link's time. Each accepted draft saves a trip.
      */
     private int window() {
         if (!cost.isKnown() || cost.betweenMicros() < SLOW_LINK_MICROS) {
@@ -240,7 +253,7 @@ final class Batching {
                 add(sequence, snapshots.forWork(sequence, step(sequence, drafts)));
             }
         }
-        // who was put back to make room may have been chosen before
+        // A sequence that was preempted to make room may already have been chosen.
         for (int i = slices.size() - 1; i >= 0; i--) {
             if (!sequences.get(i).active) {
                 slices.remove(i);
@@ -276,7 +289,7 @@ final class Batching {
                 : List.of();
     }
 
-    /** Adds a part of the prompt whose turn it is. */
+    /** Adds a chunk of the prompt whose turn it is. */
     private void prefill(int decoding) {
         List<Sequence> ready = inTurn();
         boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
@@ -304,7 +317,7 @@ final class Batching {
         return new Slice(sequence.id(), from, to - from, sample, List.of(), begunFrom);
     }
 
-    /** Tokens of a part while others wait for their next token; 0 if the prompt sits this micro-batch out. */
+    /** Returns the chunk size while other sequences decode, or 0 if the prompt skips this micro-batch. */
     private int beside(Sequence prompt) {
         if (prompt.size() <= LEAST_CHUNK) {
             return LEAST_CHUNK; // It delays one step, and cutting it up would delay several.
@@ -318,7 +331,7 @@ final class Batching {
         return unmeasured % MOST_UNMEASURED == 0 ? sequences.size() : 0;
     }
 
-    /** Looks up what the chosen decode steps take. If none of them knows, they go without a part and are measured. */
+    /** Looks up the time of the chosen decode steps. If none is known, they go without a chunk and are measured. */
     private void expectStep() {
         double sum = 0;
         int known = 0;
@@ -336,7 +349,7 @@ final class Batching {
         }
     }
 
-    /** Tokens of a part while nobody waits for a next token. */
+    /** Returns the chunk size while no sequence decodes. */
     private int alone(Sequence prompt) {
         if (!cost.isKnown()) {
             return FIRST_CHUNK;
@@ -349,7 +362,10 @@ final class Batching {
         return PromptParts.cut(tokens, cost.stages(), LEAST_CHUNK, MOST_CHUNK);
     }
 
-    /** Positions that stages that took over lack, of as many sequences as lack them in the same stages. Short sequences go first. */
+    /**
+     * Chooses the positions that new stages lack, from all sequences that lack them in the same stages. Short sequences
+     * go first.
+     */
     private boolean fillUp() {
         var lacking = new ArrayList<Sequence>();
         for (Sequence sequence : residents.active()) {
@@ -378,7 +394,7 @@ final class Batching {
         return !slices.isEmpty();
     }
 
-    /** The first of the slices has the stages take up what they have copies of. */
+    /** The first slice of a refill makes the stages restore their KV replicas. */
     private static Slice refilling(Sequence sequence, int count) {
         int from = sequence.refillDispatched;
         boolean copied = from > 0 && from == sequence.fromCopies();

@@ -34,7 +34,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
 
     /**
      * @param width values of a vector
-     * @param inParts whether a long text may be cut into parts
+     * @param inParts whether a long text may be cut into chunks
      * @param stall how long a request waits for stages
      */
     public record Settings(int width, boolean inParts, int maxRequests, Duration stall) {}
@@ -57,7 +57,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         record Tick() implements Input {}
     }
 
-    /** What is to be done. Each request ends with one Finish or one Fail. */
+    /** An action for the driver. Each request ends with one Finish or one Fail. */
     public sealed interface Effect {
         /** To the first stage. */
         record Send(Frame.Embed batch) implements Effect {}
@@ -221,7 +221,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         }
     }
 
-    /** One batch more than there are stages hides the way to the coordinator and back. */
+    /** One batch more than there are stages hides the round trip to the coordinator. */
     private void fill(long nowNanos) {
         Input.Ready ready = stages;
         while (ready != null && underWay.size() <= ready.stages()) {

@@ -14,9 +14,10 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /**
- * Which nodes have which layers ready, how the model is cut now, and what nodes that compute nothing should load. Such a node stands by
- * for whole shards of the cut. If it is too small for any, it holds a <em>reserve</em>: as many layers as fit, of those that have no
- * spare. Several reserves can replace a large node together, and a node's speed is measured only once it has layers.
+ * Which nodes have which layers ready, how the model is cut now, and what nodes that compute nothing should load. Such
+ * a node is a spare for whole shards of the cut. If it is too small for any, it holds a <em>reserve</em>: as many
+ * layers as fit, of those that have no spare. Several reserves can replace a large node together, and a node's speed is
+ * measured only once it has layers.
  */
 final class Holdings {
     /** Layers on a node. */
@@ -89,7 +90,7 @@ final class Holdings {
         reserves.remove(holding.node(), holding.layers());
     }
 
-    /** A node computes nothing and stands by for nothing. */
+    /** Removes a node, both as a stage and as a spare. */
     void without(NodeId node) {
         ready.values().forEach(nodes -> nodes.remove(node));
         making.removeIf(holding -> holding.node().equals(node));
@@ -101,7 +102,7 @@ final class Holdings {
         reserves.clear();
     }
 
-    /** These compute the shards of the cut from now on. */
+    /** Makes these nodes the stages of the cut. */
     void computedBy(List<NodeId> nodes) {
         for (int shard = 0; shard < cut.size(); shard++) {
             List<NodeId> holders = ready.getOrDefault(cut.get(shard), new ArrayList<>());
@@ -116,12 +117,12 @@ final class Holdings {
         return cut.contains(holding.layers()) || holding.layers().equals(reserves.get(holding.node()));
     }
 
-    /** What could not be loaded may be tried again. */
+    /** Allows failed loads to be tried again. */
     void forgiveFailures() {
         failed.clear();
     }
 
-    /** A spare or a reserve is loaded, or could not be. */
+    /** Records that a spare or reserve has loaded, or failed to. */
     void made(Holding holding, boolean succeeded) {
         making.remove(holding);
         if (!succeeded) {
@@ -160,7 +161,7 @@ final class Holdings {
         return next;
     }
 
-    /** What will stand when all spares are made. */
+    /** Returns the holdings as they will be once all spares have loaded. */
     Standing planned() {
         Standing planned = standing();
         for (Standing.Spare spare : inCut(making)) {

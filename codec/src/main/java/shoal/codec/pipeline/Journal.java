@@ -11,22 +11,22 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 
 /**
- * The answers that are under way, or were whole a moment ago, token by token: what another coordinator needs to go on with them. Kept
- * alike by the one that works and by those that follow it.
+ * The running and recently finished answers, token by token, which a standby coordinator needs to continue them. The
+ * primary and its followers keep identical journals.
  *
- * <p>Its law: whoever goes on with an answer computes the same bits as the one who began it, who may still be telling it somewhere. So
- * only answers that were computed in one order of sums, and will be, are inherited ({@link Answer#mayGoOn}). And where the order changes,
- * the one that works tells no client before all that follow have heard of it ({@link #heard}), and ends the answers that somebody may
- * inherit who has not ({@link #write}, {@link #left}).
+ * <p>The invariant is that a successor computes the same bits as the original coordinator, which may still be streaming
+ * the answer somewhere. So only answers that stay in one summation order are inherited ({@link Answer#mayGoOn}). When
+ * the order changes, the primary sends clients nothing until all followers know ({@link #heard}), and ends the answers
+ * that an uninformed follower could inherit ({@link #write}, {@link #left}).
  */
 public final class Journal {
-    /** Answers that are whole; the oldest goes first. */
+    /** The most finished answers that are kept. The oldest goes first. */
     static final int MAX_WHOLE = 256;
 
-    /** Answers at once; more are not journalled. */
+    /** The most answers at once. Further ones are not journalled. */
     static final int MAX_ANSWERS = 16_384;
 
-    /** Token ids of all answers; what is begun beyond is not journalled. */
+    /** The most token ids of all answers. An answer that would exceed it is not journalled. */
     static final long MAX_TOKENS = 16 << 20;
 
     private final Map<String, Answer> answers = new LinkedHashMap<>();
@@ -42,7 +42,7 @@ public final class Journal {
         private final List<Frame.JournalToken> tokens = new ArrayList<>();
         private Frame.@Nullable JournalEnded ended;
         private boolean mixed;
-        /** Whether somebody may tell it, or may have told it, who does not hear of what happens here. */
+        /** Whether a coordinator that no longer follows this journal may stream the answer, or may have done so. */
         private boolean forsaken;
 
         private Answer(Frame.JournalBegun begun) {
@@ -67,7 +67,11 @@ public final class Journal {
             return !mixed;
         }
 
-        /** Whether a successor may tell it. @param sameOrder whether numbers are added in the journal's last order from now on */
+        /**
+         * Returns whether a successor may continue the answer.
+         *
+         * @param sameOrder whether the journal's last summation order applies from now on
+         */
         public boolean mayGoOn(boolean sameOrder) {
             return ended != null || (sameOrder && !mixed);
         }
@@ -78,10 +82,10 @@ public final class Journal {
     }
 
     /**
-     * Takes down what happens here, or what another coordinator says that happens there.
+     * Records a local event, or one that the primary has sent.
      *
-     * @return ids of answers that must end now, with an error
-     * @throws MalformedException if it is more than a journal may hold, or no frame of a journal
+     * @return the ids of answers that must now end with an error
+     * @throws MalformedException if the frame exceeds the limits, or is not a journal frame
      */
     public List<String> write(Frame frame) {
         List<String> over = List.of();
@@ -153,12 +157,12 @@ public final class Journal {
         whole.stream().limit(Math.max(0, whole.size() - MAX_WHOLE)).forEach(this::forget);
     }
 
-    /** This coordinator goes on with what is under way; the one before may be doing so, too. */
+    /** Marks the running answers as inherited. The previous coordinator may still be running them too. */
     public void inherit() {
         answers.values().stream().filter(answer -> answer.ended == null).forEach(answer -> answer.forsaken = true);
     }
 
-    /** Nobody asks for it any more. */
+    /** Drops an answer that no client will ask for any more. */
     public void forget(String id) {
         Answer gone = answers.remove(id);
         if (gone != null) {
@@ -181,14 +185,18 @@ public final class Journal {
         return answers.containsKey(id);
     }
 
-    /** Who computes, and in which order numbers are added; null before that is known. */
+    /** Returns the placement and its summation order, or null before they are known. */
     public Frame.@Nullable JournalPlaced placed() {
         return placed;
     }
 
     // --------------------------------------------------------------------------------- at the one that works
 
-    /** Somebody follows from now on. @return all that is to be told first */
+    /**
+     * Adds a follower.
+     *
+     * @return the frames that bring it up to date
+     */
     public List<Frame> followedBy(NodeId follower) {
         var told = new ArrayList<Frame>();
         if (placed != null) {
@@ -196,7 +204,7 @@ public final class Journal {
         }
         for (Answer answer : answers.values()) {
             if (answer.mixed && answer.ended == null) {
-                continue; // whoever did not see the change might go on with it in one order
+                continue; // A follower that missed the change would take this answer for exact.
             }
             told.add(answer.begun);
             told.addAll(answer.tokens);
@@ -212,7 +220,7 @@ public final class Journal {
         return heardBy.containsKey(follower);
     }
 
-    /** Who has not heard all up to a frame. */
+    /** Returns the followers that have not acknowledged everything up to a frame. */
     public List<NodeId> behind(long number) {
         return heardBy.entrySet().stream()
                 .filter(follower -> follower.getValue() < number)
@@ -220,25 +228,25 @@ public final class Journal {
                 .toList();
     }
 
-    /** A follower has so many frames more than it had. */
+    /** Notes that a follower has acknowledged this many more frames. */
     public void heard(NodeId follower, long frames) {
         heardBy.computeIfPresent(follower, (_, before) -> Math.min(written, before + frames));
     }
 
-    /** So many frames were written. */
+    /** Returns the number of frames written. */
     public long written() {
         return written;
     }
 
-    /** So many frames all followers have: what they tell may be told to clients. */
+    /** Returns how many frames all followers have. Only their tokens may go to clients. */
     public long heard() {
         return heardBy.values().stream().mapToLong(Long::longValue).min().orElse(written);
     }
 
     /**
-     * A follower is gone, or taken for gone: it may still take over, with what it has.
+     * Removes a follower that is gone or presumed gone. It may still take over with what it has.
      *
-     * @return ids of answers that must end now, with an error: they may come to differ from what it would go on with
+     * @return the ids of answers that must now end with an error, because they could diverge from its continuation
      */
     public List<String> left(NodeId follower) {
         Long had = heardBy.remove(follower);
@@ -249,7 +257,10 @@ public final class Journal {
         for (Answer answer : answers.values()) {
             answer.forsaken |= answer.ended == null;
             if (answer.mixed && had < changed) {
-                over.add(answer.begun.id()); // even one that is whole: its last tokens may not be told yet
+                over.add(
+                        answer.begun
+                                .id()); // This includes a finished answer, whose last tokens may not have been sent
+                                        // yet.
             }
         }
         return over;

@@ -6,28 +6,28 @@ import java.util.List;
 import shoal.codec.base.Machine;
 
 /**
- * Whether one machine is still there. Beats go out at a steady pace, and each answer is a sign of life. A machine is lost when it was
- * silent for longer than it should be: twice the longest silence of late, so that one that is busy is not taken for dead, and never
- * less than a floor and two round trips, in which what was lost on the way can be sent once more. One whose process is known to be gone is lost at once. A lost machine is asked on, more rarely, and is back when
- * it answers.
+ * The failure detector for one machine. Heartbeats go out at a steady pace, and each reply is a sign of life. The
+ * timeout is twice the longest recent silence, so that a busy machine is not declared dead. It is at least a floor plus
+ * two round trips, which allows one retransmission. A machine whose process is known to have ended is lost at once. A
+ * lost machine is still probed, less often, and is back when it replies.
  *
- * <p>Time in which this side itself did not run is nobody's silence. The idea of a bound that follows what was measured is that of
- * accrual failure detectors (Hayashibara et al., "The φ accrual failure detector", SRDS 2004), with the longest of the late silences
- * in place of a normal distribution, which a machine under load does not keep to.
+ * <p>Time in which this process did not run does not count as silence. The adaptive timeout follows accrual failure
+ * detectors (Hayashibara et al., "The φ accrual failure detector", SRDS 2004). It uses the longest recent silence
+ * instead of a normal distribution, which a loaded machine does not follow.
  */
 public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> {
     /** What can happen. */
     public sealed interface Input {
-        /** Beats can be sent: from now on, or again. */
+        /** Heartbeats can be sent, for the first time or again. */
         record Reached() implements Input {}
 
-        /** The machine answered a beat, or spoke of its own accord after it. */
+        /** The machine answered this heartbeat, or sent a message of its own after it. */
         record Heard(int number) implements Input {}
 
         /** The machine's process has ended: its ports refuse connections. */
         record Ended() implements Input {}
 
-        /** Work is given to the machine, or taken from it: it is watched closely, or not. */
+        /** The machine gains or loses work, which decides how closely it is watched. */
         record Serves(boolean serves) implements Input {}
 
         record Tick() implements Input {}
@@ -37,30 +37,34 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
     public sealed interface Effect {
         record Beat(int number) implements Effect {}
 
-        /** Nothing can be expected of the machine. @param why to be read behind its name */
+        /**
+         * The machine is lost.
+         *
+         * @param why a clause that follows its name in a message
+         */
         record Lost(String why) implements Effect {}
 
-        /** A machine that was lost is there again; what it knows of work is out of date. */
+        /** A lost machine is back. Its knowledge of the work is out of date. */
         record Back() implements Effect {}
     }
 
     /**
      * How closely a machine is watched.
      *
-     * @param pace between two beats
-     * @param floor silence that is always allowed; at least twice the pace
-     * @param ceiling silence that is never allowed
+     * @param pace the heartbeat interval
+     * @param floor the silence that is always allowed, at least twice the pace
+     * @param ceiling the silence that is never allowed
      */
     public record Bounds(Duration pace, Duration floor, Duration ceiling) {
-        /** For a machine that others wait for. */
+        /** The bounds for a machine that answers depend on. */
         public static final Bounds CLOSE =
                 new Bounds(Duration.ofMillis(100), Duration.ofMillis(700), Duration.ofMillis(2500));
 
-        /** For a coordinator, whose loss costs much even if it is a mistake. */
+        /** The bounds for a coordinator, where even a false positive is expensive. */
         public static final Bounds PATIENT =
                 new Bounds(Duration.ofMillis(200), Duration.ofMillis(2000), Duration.ofMillis(6000));
 
-        /** For a machine that stands by. */
+        /** The bounds for a spare. */
         public static final Bounds LOOSE =
                 new Bounds(Duration.ofSeconds(1), Duration.ofSeconds(4), Duration.ofSeconds(10));
 
@@ -75,7 +79,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
     /** The memory of a long silence halves in this time. */
     private static final double HALF_LIFE_NANOS = Duration.ofSeconds(10).toNanos();
 
-    /** Beats whose time is known. */
+    /** The number of heartbeats whose send time is remembered. */
     private static final int REMEMBERED = 64;
 
     /** Weight of a new round trip among the old ones, as for TCP (RFC 6298, section 2). */
@@ -119,7 +123,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
             case Input.Serves(boolean now) -> {
                 if (serves != now) {
                     serves = now;
-                    heardNanos = nowNanos; // the old pace says nothing about the new one
+                    heardNanos = nowNanos; // Silences at the old pace say nothing about the new one.
                     longestNanos = 0;
                     nextBeatNanos = reached ? nowNanos : nextBeatNanos;
                 }
@@ -170,7 +174,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
         heardNanos = nowNanos;
         if (lost) {
             lost = false;
-            answered = false; // how long that answer took says nothing
+            answered = false; // That reply's delay is no valid round trip.
             longestNanos = 0;
             roundTripNanos = 0;
             nextBeatNanos = nowNanos;
@@ -187,7 +191,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
         }
     }
 
-    /** A beat that is sent later than two paces was held up on this side. */
+    /** Discounts this process's own pause, which a heartbeat that is over two intervals late reveals. */
     private void forgiveOwnAbsence(long nowNanos) {
         if (reached && nowNanos - nextBeatNanos > 2 * pace().toNanos()) {
             heardNanos = Math.min(nowNanos, heardNanos + (nowNanos - nextBeatNanos));

@@ -28,7 +28,7 @@ public final class MixturePlanner {
     /** Disks are not measured before a plan is made. This is what an ordinary SSD gives for reads of an expert's size. */
     public static final double DISK_BYTES_PER_SECOND = 1e9;
 
-    /** What asking a holder is taken to cost in each layer, beside the round trip. */
+    /** The assumed cost of asking a holder in each layer, beyond the round trip. */
     private static final long ASKING_NANOS = 1_000_000;
 
     private static final List<Double> RESIDENT_SHARES = List.of(0.75, 0.5, 0.25, 0.125, 0.0);
@@ -66,8 +66,8 @@ public final class MixturePlanner {
     /**
      * One way to place the mixture.
      *
-     * @param question that the plan answers, with the memory that its parts take in this way
-     * @param tokenNanos with the waits for disks and holders
+     * @param question the problem that the plan solves, with this option's memory per part
+     * @param tokenNanos the time per token, with the waits for disks and holders
      * @param inMemory the share of the experts that is in some node's memory
      * @param shares the experts of each layer that each node keeps; empty unless it is placed by experts
      */
@@ -116,7 +116,7 @@ public final class MixturePlanner {
         return choice;
     }
 
-    /** What the node's profile has it hold. */
+    /** Returns the bytes of experts that the node's profile makes it hold. */
     private long heldBytes(PlacementPlanner.Candidate node) {
         Result.Paging pages = paging.get(node.id());
         ExpertShare holds = pages == null ? null : pages.holds();
@@ -267,7 +267,7 @@ public final class MixturePlanner {
             covered.or(shares.getOrDefault(holder.id(), new BitSet()));
             double part = (double) (covered.cardinality() - before) / count;
             if (holder != trunk && part > 0) {
-                // Holders compute side by side, but each expert on one thread, so no gain is counted for that.
+                // Holders compute in parallel, but each expert on one thread, so no gain is counted for that.
                 nanos += part * mixture.shareOfToken() * (modelNanos(holder) - modelNanos(trunk));
                 farthest = Math.max(farthest, 2 * question.links().nanos(trunk.id(), holder.id()) + ASKING_NANOS);
             }
@@ -290,7 +290,8 @@ public final class MixturePlanner {
     }
 
     /**
-     * Profiles' shares stand. The other experts go to the trunk's node, which is the first, and then to the nearest nodes.
+     * Assigns experts to nodes. Shares from profiles stay as they are. The other experts go to the trunk's node, which
+     * is the first, and then to the nearest nodes.
      *
      * @param evenly whether all nodes get a part, even if the first ones have room for all
      */

@@ -16,17 +16,17 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
- * Gives the parts of a model to nodes: which node computes which consecutive parts is searched exactly ({@link RouteSearch}) from what
- * each part costs on each node and how far the nodes are from each other; nodes that compute nothing hold copies.
+ * Assigns a model's parts to nodes. {@link RouteSearch} finds the best consecutive ranges from each part's cost on each
+ * node and the delays between nodes. Nodes that compute nothing hold replicas.
  */
 public final class PlacementPlanner {
-    /** So many sequences that the slowest node alone counts. */
+    /** Stands for so many sequences that only the slowest node counts. */
     public static final int MANY = 0;
 
-    /** How fast a node is taken to be whose speed nobody knows, when no other's is known either. */
+    /** The speed that is assumed when no node has been measured. */
     private static final long ASSUMED_BYTES_PER_MICRO = 8_000;
 
-    /** A coordinator that is as far from all nodes. */
+    /** A coordinator that is equally far from all nodes. */
     private static final NodeId ELSEWHERE = new NodeId(Hash256.sha256("coordinator".getBytes(StandardCharsets.UTF_8)));
 
     private PlacementPlanner() {}
@@ -34,11 +34,11 @@ public final class PlacementPlanner {
     /**
      * A node that could run parts.
      *
-     * @param memoryBytes what it has for them
-     * @param held parts that it has loaded or on disk
-     * @param pinned the only part that it wants to run, or null
-     * @param partNanos what one token takes on it, for each part; empty if it was not measured
-     * @param doubt how far from that it may be
+     * @param memoryBytes its memory for parts
+     * @param held the parts that it has loaded or on disk
+     * @param pinned the only part that it may run, or null
+     * @param partNanos its time per token for each part; empty if it was not measured
+     * @param doubt the uncertainty of those times
      */
     public record Candidate(
             NodeId id,
@@ -55,7 +55,7 @@ public final class PlacementPlanner {
             }
         }
 
-        /** One whose times are exact. */
+        /** Creates a candidate with exact times. */
         public Candidate(
                 NodeId id, long memoryBytes, Set<Integer> held, @Nullable Integer pinned, List<Long> partNanos) {
             this(id, memoryBytes, held, pinned, partNanos, Doubt.NONE);
@@ -65,12 +65,12 @@ public final class PlacementPlanner {
             return !partNanos.isEmpty() && !doubt.equals(Doubt.GUESS);
         }
 
-        /** As fast as it may be. */
+        /** Returns this node at its best possible speed. */
         Candidate fastest() {
             return scaled(doubt.leastTime());
         }
 
-        /** As slow as it was seen. */
+        /** Returns this node at its worst plausible speed. */
         Candidate slowest() {
             return scaled(doubt.mostTime());
         }
@@ -86,17 +86,17 @@ public final class PlacementPlanner {
                             .toList());
         }
 
-        /** One that was not measured. */
+        /** Creates an unmeasured candidate. */
         public Candidate(NodeId id, long memoryBytes, Set<Integer> held, @Nullable Integer pinned) {
             this(id, memoryBytes, held, pinned, List.of());
         }
     }
 
-    /** How many times what it is taken for a node may need, at least and at most. */
+    /** The uncertainty of a node's time, as the lowest and highest factor. */
     public record Doubt(double leastTime, double mostTime) {
         public static final Doubt NONE = new Doubt(1, 1);
 
-        /** Of a node that was not measured itself, and is taken for one like others. */
+        /** The uncertainty of an unmeasured node that is assumed to be like others. */
         public static final Doubt GUESS = new Doubt(1 / SpeedWindow.MOST_DOUBT, SpeedWindow.MOST_DOUBT);
 
         public Doubt {
@@ -108,12 +108,12 @@ public final class PlacementPlanner {
     }
 
     /**
-     * What is to be placed, and on what.
+     * A placement problem.
      *
-     * @param partBytes memory that each part needs, in the model's order: shards of a split model, layers of one that is not
-     * @param coordinator from where tokens come and to where they go
-     * @param sequences how many are under way at once; {@link #MANY} to look at the slowest node alone
-     * @param keep whether what nodes hold comes before speed, as when a stage was lost and people wait
+     * @param partBytes the memory of each part in model order: shards of a split model, or layers of an unsplit one
+     * @param coordinator the node that sends and receives the tokens
+     * @param sequences how many run at once, or {@link #MANY} to optimise throughput alone
+     * @param keep whether loaded parts take priority over speed, as in a failover
      */
     public record Question(
             List<Long> partBytes,
@@ -160,7 +160,7 @@ public final class PlacementPlanner {
             }
         }
 
-        /** The same, with each node seen otherwise. */
+        /** Returns this problem with each node transformed. */
         Question at(UnaryOperator<Candidate> as) {
             return among(candidates.stream().map(as).toList());
         }
@@ -180,7 +180,7 @@ public final class PlacementPlanner {
         }
     }
 
-    /** Where nothing was measured: as even as memory allows, on as many nodes as help. */
+    /** Places without measurements: as evenly as memory allows, on as many nodes as help. */
     public static Placement plan(List<Long> partBytes, List<Candidate> candidates) {
         return plan(partBytes, candidates, false);
     }
@@ -196,20 +196,24 @@ public final class PlacementPlanner {
     }
 
     /**
-     * The placement alone, without what each node is worth.
+     * Finds the placement, without each node's contribution.
      *
-     * @throws NoPlacementException if the nodes can't hold all parts
+     * @throws NoPlacementException if the nodes cannot hold all parts
      */
     public static PlacementPlan place(Question question) {
         return solve(question, false);
     }
 
-    /** The placement, with what the swarm would be with and without each node. @throws NoPlacementException as {@link #place} */
+    /**
+     * Finds the placement, and the swarm's speed with and without each node.
+     *
+     * @throws NoPlacementException as {@link #place}
+     */
     public static PlacementPlan explain(Question question) {
         return solve(question, true);
     }
 
-    /** What a placement that is there already would be under these costs; its nodes must be candidates. */
+    /** Evaluates an existing placement under these costs. Its nodes must be candidates. */
     public static PlacementPlan predict(Question question, Placement placement) {
         return predicted(question, placement, List.of(), false);
     }
@@ -271,7 +275,10 @@ public final class PlacementPlanner {
         return predicted(question, new Placement(placed), notes, exact);
     }
 
-    /** Of several nodes pinned to one part the first computes it: where that matters, one that has it. */
+    /**
+     * Of several nodes pinned to one part, the first computes it. Where that matters, nodes that hold the part are
+     * sorted first.
+     */
     private static List<Candidate> holdersFirst(Question question) {
         return !question.keep()
                 ? question.candidates()
@@ -379,7 +386,7 @@ public final class PlacementPlanner {
         }
     }
 
-    /** What each part takes on a node; of one that was not measured, what it takes on the one in the middle of those that were. */
+    /** Returns each part's time on a node. An unmeasured node gets the times of the median measured node. */
     static List<Long> nanosOf(Question question, Candidate node) {
         if (!node.partNanos().isEmpty()) {
             return node.partNanos();

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
-/** A placement in words and numbers, for people and programs: keys as in JSON, times in milliseconds. */
+/** Reports a placement as a JSON-like map, with times in milliseconds. */
 public final class PlanReport {
     private static final double NANOS_PER_MILLI = 1e6;
 

@@ -9,12 +9,12 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
 /**
- * Which sequences have pages in the stages: those that run, and those that are over and are kept for others that begin like them. Lets
- * waiting ones in as pages become free; where pages run out, first what is kept goes, then optional snapshots,
- * then who came last is put back.
+ * Tracks the sequences that hold KV pages in the stages: running ones, and finished ones that form the prefix cache. It
+ * admits waiting sequences as pages become free. When pages run out, it evicts cached sequences, then optional
+ * snapshots, and then preempts the youngest sequence.
  */
 final class Residents {
-    /** A sequence is let in only if it can grow by so many positions. */
+    /** A sequence is admitted only if it can grow by this many positions. */
     private static final int GROWTH = 64;
 
     private final int maxActive;
@@ -23,10 +23,10 @@ final class Residents {
     final PagePool pool = new PagePool();
     private final PrefixIndex index = new PrefixIndex();
 
-    /** In the order in which they were let in. */
+    /** The running sequences, in order of admission. */
     private final List<Sequence> active = new ArrayList<>();
 
-    /** Over, but what is under way is not back yet, or somebody is about to begin as a copy. */
+    /** Finished sequences that still have work in flight, or that another sequence is about to fork. */
     private final LinkedHashSet<Sequence> ending = new LinkedHashSet<>();
 
     private final KeptSequences kept = new KeptSequences();
@@ -38,7 +38,7 @@ final class Residents {
         this.maxKept = maxKept;
     }
 
-    /** Those that run, who was let in first first; not to be changed. */
+    /** Returns the running sequences in order of admission. The caller must not change the list. */
     List<Sequence> active() {
         return active;
     }
@@ -52,7 +52,7 @@ final class Residents {
         return reused;
     }
 
-    /** Lets in who fits. */
+    /** Admits the waiting sequences that fit. */
     void admit() {
         while (active.size() < maxActive) {
             Sequence next = queue.peek();
@@ -72,7 +72,7 @@ final class Residents {
                 if (!active.isEmpty() || !ending.isEmpty() || parent == null) {
                     return;
                 }
-                parent = null; // nobody else runs: what is shared must go too
+                parent = null; // Nothing else runs, so the shared pages must go too.
                 if (!makeRoom(PagePool.pagesOf(next.size()), leastStates(), null)) {
                     return;
                 }
@@ -165,7 +165,7 @@ final class Residents {
         child.sizing.inherit(parent.sizing);
         reused += positions;
         if (kept.remove(parent)) {
-            kept.add(parent); // used last
+            kept.add(parent); // It is now the most recently used.
         }
     }
 
@@ -178,7 +178,7 @@ final class Residents {
         return false;
     }
 
-    /** Lets kept sequences and optional snapshots go until so many more pages and states fit. */
+    /** Evicts cached sequences and optional snapshots until this many more pages and states fit. */
     private boolean makeRoom(int pages, int states, @Nullable Sequence spared) {
         while (pool.freeWith(states) < pages) {
             if (!evict(spared)) {
@@ -215,9 +215,9 @@ final class Residents {
     }
 
     /**
-     * Room for one more token.
+     * Makes room for one more token.
      *
-     * @return false if it must wait until others gave way, or was itself put back
+     * @return false if the sequence must wait for others, or was preempted itself
      */
     boolean grow(Sequence sequence) {
         int more = PagePool.pagesOf(sequence.size()) - sequence.pages.size();
@@ -233,7 +233,7 @@ final class Residents {
         return !sequence.putBack && sequence.active && pool.grow(sequence.pages, sequence.size());
     }
 
-    /** After the stages have fewer pages than before. */
+    /** Evicts and preempts after the stages' capacity has dropped. */
     void shrink() {
         for (int i = active.size(); i > 1 && !makeRoom(0, 0, null); i--) {
             putBackYoungest();
@@ -251,7 +251,7 @@ final class Residents {
         }
     }
 
-    /** Does what had to wait for micro-batches under way. */
+    /** Does the cleanup that had to wait for micro-batches in flight. */
     void settle(Sequence sequence) {
         if (sequence.inFlight > 0 || sequence.children > 0) {
             return;
@@ -310,7 +310,7 @@ final class Residents {
         released.add(sequence.id());
     }
 
-    /** It has begun as a copy, or never will. */
+    /** Releases the parent, once the child has forked from it or never will. */
     void detach(Sequence child) {
         Sequence parent = child.parent;
         if (parent != null) {
@@ -320,17 +320,17 @@ final class Residents {
         }
     }
 
-    /** More of it is computed. */
+    /** Notes that more of the sequence is computed. */
     void computed(Sequence sequence) {
         if (!sequence.over || sequence.whole) {
             index.note(sequence);
         }
     }
 
-    /** Its positions are computed anew, in pages of its own. */
+    /** Restarts the sequence from position 0, in its own pages. */
     void recompute(Sequence sequence) {
         if (!sequence.active) {
-            return; // put back meanwhile
+            return; // It was preempted meanwhile.
         }
         detach(sequence);
         index.forget(sequence);
@@ -342,7 +342,7 @@ final class Residents {
         }
     }
 
-    /** The stages are not there now: nothing is under way any more, and nothing is kept. */
+    /** Handles the loss of the pipeline: nothing is in flight any more, and the prefix cache is gone. */
     void interrupt() {
         for (Sequence sequence : List.copyOf(active)) {
             sequence.inFlight = 0;
@@ -372,7 +372,7 @@ final class Residents {
         }
     }
 
-    /** Nobody begins as a copy of a sequence that is over by now. */
+    /** Drops the prefix cache, so that no sequence forks from one that has already finished. */
     void dropKept() {
         for (Sequence sequence : ending) {
             sequence.whole = false;
@@ -385,7 +385,7 @@ final class Residents {
         }
     }
 
-    /** Sequences that the stages may forget; each is told once. */
+    /** Returns the sequences that the stages may free. Each is returned once. */
     List<Long> takeReleased() {
         if (released.isEmpty()) {
             return List.of();

@@ -6,17 +6,17 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which nodes compute which parts of a model, and in which order a token passes them, by dynamic programming over (nodes used, last
- * of them, parts done). Each node computes one range of parts; the first may also compute the last ones. Nodes and parts are numbers
- * here, and the coordinator is the number behind the last node.
+ * Finds which nodes compute which parts of a model, and in which order, by dynamic programming over (nodes used, last
+ * node, parts placed). Each node computes one range of parts, and the first may also compute the last ones. Nodes and
+ * parts are indexes here, and the coordinator's index follows the last node's.
  *
- * <p>With few nodes the answer is exact. With many, nodes are taken in a few fixed orders, and it is exact for each of these.
+ * <p>With few nodes the answer is exact. With many, a few fixed node orders are each searched exactly.
  *
- * <p>Private parts go to trusted nodes alone. Since the first and the last part are private, the only route may be one that returns
- * to its first node, so that shape is then searched at any size.
+ * <p>Private parts go to trusted nodes only. Since the first and the last part are private, the only route may be one
+ * that returns to its first node, so that shape is then searched at any size.
  */
 final class RouteSearch {
-    /** Steps of one pass, of which a search takes some forty; an answer comes within a second. */
+    /** The most steps of one pass. A search takes some forty passes, and stays within a second. */
     private static final double MAX_STEPS = 4e6;
 
     private static final double MAX_RETURN_STEPS = 2e6;
@@ -39,7 +39,7 @@ final class RouteSearch {
     private long[] cutNanos;
     private long[][] context;
 
-    /** What comes first: time, or bytes that need not be fetched. */
+    /** Whether avoiding downloads takes priority over time. */
     private boolean keep;
 
     private int must = -1;
@@ -55,21 +55,21 @@ final class RouteSearch {
     private long[] privateBefore;
 
     /**
-     * A way through the model.
+     * A route through the model.
      *
-     * @param owners for each part its node
-     * @param total nanoseconds from token to token, with all ways
-     * @param slowest nanoseconds of the busiest node
-     * @param missing bytes that nodes have to fetch
+     * @param owners the node of each part
+     * @param total the nanoseconds from token to token, including all links
+     * @param slowest the nanoseconds of the busiest node
+     * @param missing the bytes that nodes have to fetch
      */
     record Route(int[] owners, long total, long slowest, long missing) {}
 
     /**
-     * @param nanos per node and part
-     * @param held per node and part, bytes that the node has already
-     * @param bytes per part
-     * @param memory per node
-     * @param links one way, from and to; one row and column more than nodes, for the coordinator
+     * @param nanos the time per node and part
+     * @param held the bytes that a node already has, per node and part
+     * @param bytes the size of each part
+     * @param memory the memory of each node
+     * @param links one-way delays by sender and receiver, with an extra row and column for the coordinator
      */
     RouteSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links) {
         this(nanos, held, bytes, memory, links, new Sites(links));
@@ -96,7 +96,7 @@ final class RouteSearch {
     }
 
     /**
-     * @param nanosBefore what a cut before each part adds to the way
+     * @param nanosBefore what a cut before each part adds to the link's time
      * @param contextBytes what a stage takes beside its weights, by its first part and the one after its last
      */
     RouteSearch withCuts(long[] nanosBefore, long[][] contextBytes) {
@@ -115,7 +115,7 @@ final class RouteSearch {
         return this;
     }
 
-    /** Whether nothing is left untried. */
+    /** Returns whether the search is exhaustive. */
     boolean isExact() {
         return exact && (exactReturns || nodes == 1);
     }
@@ -133,12 +133,13 @@ final class RouteSearch {
     }
 
     /**
-     * The best route: first of all the largest of (sequences × slowest, total) is as small as can be, then the total, then what is
-     * missing. With sequences 0 the slowest alone comes first. Null if the nodes can't hold the parts.
+     * Returns the best route, or null if the nodes cannot hold the parts. It minimises max(sequences × slowest, total),
+     * then the total, then the missing bytes. With 0 sequences, the slowest node alone comes first.
      *
-     * @param keep what is missing comes before everything else
+     * @param keep whether the missing bytes take priority over everything else
      */
-    @Nullable Route best(int sequences, boolean keep) {
+    @Nullable
+    Route best(int sequences, boolean keep) {
         this.keep = keep;
         // The slowest node says nothing about links, so it alone would send a token to a far site and back for a
         // slightly evener cut.
@@ -170,7 +171,7 @@ final class RouteSearch {
                 best = found;
             }
             if (found != null && (sequences == 0 || found.total() <= sequences * (double) limit)) {
-                high = Math.min(limit, found.slowest()); // nothing above is better
+                high = Math.min(limit, found.slowest()); // No higher limit can be better.
             } else {
                 low = limit + 1;
             }
@@ -219,8 +220,9 @@ final class RouteSearch {
     }
 
     /**
-     * The best route that begins on a node and returns to it for the last part alone. It is a straight route through the other parts,
-     * on which that node has less memory and more work, and the way to the coordinator leads through it.
+     * The best route that begins on a node and returns to it for the last part alone. It is a straight route through
+     * the other parts, on which that node has less memory and more work, and the link to the coordinator leads through
+     * it.
      */
     private @Nullable Route returningForLastPart(int first, long limit) {
         int last = parts - 1;
@@ -291,8 +293,8 @@ final class RouteSearch {
     // ---------------------------------------------------------------------------------------- few nodes
 
     /**
-     * Over sets of nodes. With returnTo ≥ 0 the first node is that one, with the parts before firstEnd, and it also computes the last
-     * parts; routes that end elsewhere are those of returnTo -1.
+     * Searches over sets of nodes. With returnTo ≥ 0, that node computes the parts before firstEnd and also the last
+     * parts. With -1, the route ends elsewhere.
      */
     private @Nullable Route overSets(long limit, int returnTo, int firstEnd) {
         int states = (1 << nodes) * nodes * (parts + 1);
@@ -355,7 +357,7 @@ final class RouteSearch {
                 : time < otherTime || time == otherTime && fetched < otherFetched;
     }
 
-    /** Of nodes that are equal in everything the one with the lower number comes first. */
+    /** Among identical nodes, the one with the lower index must come first. */
     private boolean mayFollow(int set, int node) {
         return twin[node] < 0 || twin[node] == barredNode || node == must || (set & 1 << twin[node]) != 0;
     }
@@ -471,7 +473,10 @@ final class RouteSearch {
                 .toArray();
     }
 
-    /** From the coordinator to the nearest, and on to the nearest; the fastest first; the largest first; and as they come. */
+    /**
+     * Returns the node orders to try: nearest neighbour from the coordinator, fastest first, largest first, and as
+     * given.
+     */
     private int[][] orders() {
         var near = new int[nodes];
         var taken = new boolean[nodes];
@@ -517,7 +522,10 @@ final class RouteSearch {
                 .toArray();
     }
 
-    /** Nodes in this order, some left out. States: place of the last node, parts done, whether {@link #must} was used. */
+    /**
+     * Searches this node order, in which nodes may be skipped. A state is (last node's place, parts placed, whether
+     * {@link #must} was used).
+     */
     private @Nullable Route along(int[] order, long limit) {
         int states = nodes * (parts + 1) * 2;
         var total = new long[states];
@@ -611,7 +619,7 @@ final class RouteSearch {
         return IntStream.range(0, count).mapToLong(i -> sums[i + 1] - sums[i]).toArray();
     }
 
-    /** For each node the nearest one before it that is equal in everything, or -1. */
+    /** Returns for each node the nearest identical node before it, or -1. */
     private int[] twins() {
         var twins = new int[nodes];
         Arrays.fill(twins, -1);

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Slice;
 
 /**
- * Pipelined speculative decoding, for stages that are far apart (ADR 41). A draft model guesses on without waiting for the stages, and
+ * Pipelined speculative decoding, for stages that are far apart (ADR 41). A draft model keeps drafting without waiting for the stages, and
  * its guesses follow each other through them in small slices:
  *
  * <pre>
@@ -14,7 +14,7 @@ import shoal.codec.wire.Slice;
  * </pre>
  *
  * <p>The last stage samples after every token. If it chooses {@code x} in place of {@code d}, the last slice is ignored when it comes
- * back, and {@code [x …]} goes out at once and overwrites it in each stage. An answer so pays one round trip for each wrong guess.
+ * back, and {@code [x …]} goes out at once and overwrites it in each stage. An answer thus pays one round trip for each wrong guess.
  */
 final class RunAhead {
     /** The draft model keeps a context for each of them. With more answers the stages are busy anyway. */
@@ -23,7 +23,9 @@ final class RunAhead {
     /** Guesses that are asked for at once. */
     private static final int CHUNK = 4;
 
-    /** A corrected token may queue behind one slice in a stage, so a slice takes at most this share of the way. */
+    /**
+     * A corrected token may queue behind one slice in a stage, so a slice takes at most this share of the link time.
+     */
     private static final double SLICE_SHARE = 0.25;
 
     private final Residents residents;
@@ -80,12 +82,17 @@ final class RunAhead {
         return sequence.request.drafts() && (!traits.hasStrangers() || canHide(sequence));
     }
 
-    /** A last stage samples on after a hidden guess that was wrong. A grammar could find no token there, and fail the whole micro-batch. */
+    /**
+     * A last stage keeps sampling after a hidden draft token that was wrong. A grammar could find no token there, and
+     * fail the whole micro-batch.
+     */
     boolean canHide(Sequence sequence) {
         return traits.runsAhead() && sequence.request.sampling().grammar().isEmpty();
     }
 
-    /** Adds a request for each sequence that needs more guesses. They begin while the stages still read the prompt. */
+    /**
+     * Adds a request for each sequence that needs more guesses. They begin while the stages still prefill the prompt.
+     */
     void ask(List<Scheduler.Effect> to) {
         if (!enabled) {
             return;
@@ -144,8 +151,9 @@ final class RunAhead {
         return List.copyOf(tokens.subList(0, Math.min(tokens.size(), canHide(sequence) ? sliceTokens() : window)));
     }
 
-    /** The next slice of guesses behind those on their way; null if there is none now. */
-    @Nullable Slice next(Sequence sequence) {
+    /** Returns the next slice of draft tokens after those in flight, or null if there is none yet. */
+    @Nullable
+    Slice next(Sequence sequence) {
         Guesses ahead = sequence.ahead;
         int first = sequence.dispatched;
         int guessed = sequence.size() + ahead.tokens.size();

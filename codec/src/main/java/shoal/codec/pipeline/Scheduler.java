@@ -24,46 +24,50 @@ import shoal.codec.wire.Slice;
 import shoal.codec.wire.TokenLogprob;
 
 /**
- * All generations of one model over its stages, step by step (iteration-level scheduling: Yu et al., Orca, OSDI 2022). What is ready goes
- * out in micro-batches, so many at a time that each stage has one. The token ids kept here are the truth about each sequence: stages that
- * take over are filled up from them, or from what the stage before has logged, and each generation goes on where it stood.
+ * Schedules all generations of one model over its pipeline, by continuous batching (iteration-level scheduling: Yu et
+ * al., Orca, OSDI 2022). Ready tokens go out in micro-batches, enough of them to keep each stage busy.
+ *
+ * <p>The token ids kept here are the source of truth for each sequence. After a failover, a new stage is refilled from
+ * them or from the previous stage's replay log, and each generation continues where it stopped.
  */
 public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effect> {
-    /** {@link Effect.Guess} comes for at most so many generations at a time. */
+    /** The most generations for which {@link Effect.Guess} is emitted at a time. */
     public static final int MOST_GUESSED_SEQUENCES = RunAhead.MOST_SEQUENCES;
 
-    /** Names the sequence of the token that tries a pipeline. */
+    /** The session id of the canary, the token that tests a new pipeline. */
     private static final long CANARY = 0;
 
-    /** A micro-batch is overdue after so many times the time that it should take, */
+    /** A micro-batch is overdue after this multiple of its expected time. */
     private static final int PATIENCE = 16;
 
-    /** and this beside it. */
+    /** This margin is added to each micro-batch's deadline. */
     private static final long LEAST_PATIENCE_NANOS = Duration.ofSeconds(2).toNanos();
 
     /** A stage gives up on an expert within this time, and its error says more than a missed deadline. */
     private static final long EXPERT_PATIENCE_NANOS = Duration.ofSeconds(20).toNanos();
 
-    /** Times may have been measured at position 0. For a deadline, attention is taken to add as much again every so many positions. */
+    /**
+     * Times may have been measured at position 0, so a deadline allows that time again for every this many positions.
+     */
     private static final double DEPTH_OF_DOUBLING = 256;
 
-    /** Micro-batches that stages are sent before a token has passed them. */
+    /** The most micro-batches that are sent before the canary has returned. */
     private static final int MAX_AHEAD = 32;
 
     /**
      * One generation.
      *
-     * @param session unique, not 0
-     * @param tokens of the prompt, and what was generated before if it is gone on with here
-     * @param promptSize how many of the tokens are the prompt's
-     * @param state with which the next token is chosen
-     * @param maxTokens how many may be generated, with those that were before
+     * @param session a unique id other than 0
+     * @param tokens the prompt, followed by the generated tokens if the answer is resumed here
+     * @param promptSize how many of the tokens belong to the prompt
+     * @param state the sampler's state for the next token
+     * @param maxTokens the limit on generated tokens, including those of a resumed answer
      * @param endTokens ids that end the generation; they are not emitted
-     * @param maxRecoveries how often stages may be lost
-     * @param user generations of one user share what others leave
-     * @param scorePrompt whether {@link Effect.PromptRead} is to have the log probabilities of the prompt's tokens
-     * @param drafts whether guessed tokens may pass the stages too
-     * @param pictures those of the prompt, in order
+     * @param maxRecoveries how many failovers the generation survives
+     * @param user the fairness key: generations of one user share the capacity that other users leave
+     * @param scorePrompt whether {@link Effect.PromptRead} carries the log probabilities of the prompt's tokens
+     * @param drafts whether speculative decoding is allowed
+     * @param pictures the prompt's images, in order
      */
     public record Request(
             long session,
@@ -93,7 +97,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             pictures = List.copyOf(pictures);
         }
 
-        /** One without pictures. */
+        /** Creates a request without images. */
         public Request(
                 long session,
                 List<Integer> tokens,
@@ -121,7 +125,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                     List.of());
         }
 
-        /** One that allows drafts. */
+        /** Creates a request that allows speculative decoding. */
         public Request(
                 long session,
                 List<Integer> tokens,
@@ -147,7 +151,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                     true);
         }
 
-        /** One whose prompt is not scored. */
+        /** Creates a request whose prompt is not scored. */
         public Request(
                 long session,
                 List<Integer> tokens,
@@ -163,33 +167,36 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     /**
-     * Bounds of one model's scheduling.
+     * The limits of one model's scheduling.
      *
-     * @param canaryToken goes through every new pipeline before anything else
-     * @param maxActive sequences that run at a time
-     * @param maxQueued sequences that wait
-     * @param maxKept sequences that are over and whose pages stay for others, as long as there is room
-     * @param stall how long others may take to stand in for a lost stage, and how long a first micro-batch may take
+     * @param canaryToken the token that passes every new pipeline first
+     * @param maxActive the most sequences that run at a time
+     * @param maxQueued the most sequences that wait
+     * @param maxKept the most finished sequences that stay in the prefix cache, while there is room
+     * @param stall the time allowed for a failover, and for a first micro-batch
      */
     public record Settings(int canaryToken, int maxActive, int maxQueued, int maxKept, Duration stall) {}
 
-    /** What can happen. */
+    /** An event. */
     public sealed interface Input {
         record Submit(Request request) implements Input {}
 
-        /** A request whose every row the stages must have seen: it takes up no copies, and shares a prefix only with its like. */
+        /**
+         * A request for which the stages must see every row. It uses no KV replicas, and shares a prefix only with
+         * other such requests.
+         */
         record SubmitTranscribed(Request request) implements Input {}
 
-        /** What is kept of generations that are over may be wrong. */
+        /** The prefix cache may hold wrong values, and must be dropped. */
         record DropKept() implements Input {}
 
         /**
-         * Stages are ready under a newer epoch.
+         * The stages are ready under a newer epoch.
          *
-         * @param pages of keys and values that the stage with the least room can hold
-         * @param fresh stages that know nothing of earlier sequences
-         * @param copies what those among them were sent of keys and values before
-         * @param tried whether a token has passed them just now; else one does before anything new is computed
+         * @param pages the KV pages that the stage with the least room can hold
+         * @param fresh the stages that know nothing of earlier sequences
+         * @param copies the KV replicas that the fresh stages hold
+         * @param tried whether a canary has just passed; otherwise one is sent before any new work
          */
         record Ready(
                 Epoch epoch,
@@ -211,7 +218,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             }
         }
 
-        /** A stage, or the way to it, is gone. */
+        /** A stage, or the link to it, is gone. */
         record Lost(String message) implements Input {}
 
         record Done(Frame.TokensSampled result) implements Input {}
@@ -221,10 +228,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** The experts of a sequence that a stage has set aside have come. */
         record Resume(long session) implements Input {}
 
-        /** Whoever asked has what they want: a stop text came. */
+        /** The client has all it needs, because a stop string appeared. */
         record Enough(long session) implements Input {}
 
-        /** Whoever asked is gone. */
+        /** The client has gone. */
         record Cancel(long session) implements Input {}
 
         /** The answer to an {@link Effect.Guess}; it may be empty. @param firstPosition the number of tokens that were given */
@@ -240,15 +247,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record Tick() implements Input {}
     }
 
-    /** What the scheduler wants. */
+    /** An action for the driver. */
     public sealed interface Effect {
-        /** To the first stage: work, or how to sample what will come. */
+        /** Send work or sampling parameters to the first stage. */
         record Send(Frame frame) implements Effect {}
 
-        /** To the stage that the frame names: send once more what you sent. */
+        /** Ask the stage that the frame names to replay its log. */
         record SendAgain(Frame.Replay replay) implements Effect {}
 
-        /** To every stage. */
+        /** Send a release to every stage. */
         record Release(Frame.Release release) implements Effect {}
 
         /**
@@ -260,16 +267,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record PromptRead(long session, int cached, List<Frame.SampledToken> scores) implements Effect {}
 
         /**
-         * To the draft model, if {@link #withDraftModel} applies. It must be answered by {@link Input.Guessed}.
+         * Ask the draft model, if {@link #withDraftModel} applies. The driver must answer with {@link Input.Guessed}.
          *
-         * @param line goes back with the answer
-         * @param sure how many of the tokens are no guesses
-         * @param most guesses that are wanted after the tokens
+         * @param line a tag that the answer repeats
+         * @param sure how many of the tokens are verified
+         * @param most how many draft tokens are wanted after them
          */
         record Guess(long session, int line, List<Integer> tokens, int sure, int most, Sampling sampling)
                 implements Effect {}
 
-        /** One more token for whoever asked. */
+        /** Deliver one more token to the client. */
         record Emit(long session, int token, float logProbability, List<TokenLogprob> top, SamplingState state)
                 implements Effect {}
 
@@ -280,7 +287,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** Stages of this epoch are ready, and a token has passed all of them. */
         record Proven(Epoch epoch) implements Effect {}
 
-        /** The stages of this epoch do not do what they should. Stages are to be found anew. */
+        /** The stages of this epoch misbehave, so a new pipeline is needed. */
         record Trouble(Epoch epoch, String message) implements Effect {}
     }
 
@@ -299,10 +306,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final StageLoad load = new StageLoad();
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
-    /** For stages: they wait for it, so it goes before the news. */
+    /** Effects for the stages. They go first, because the stages are waiting. */
     private final List<Effect> effects = new ArrayList<>();
 
-    /** For those who hear the generations. */
+    /** Effects for the clients. */
     private final List<Effect> news = new ArrayList<>();
 
     private final HopTimes hops = new HopTimes();
@@ -321,8 +328,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private long accepted;
 
     /**
-     * @param pipeline what frames call it
-     * @param drafting guesses, where the way between stages is slow
+     * @param pipeline the pipeline's id in frames
+     * @param drafting the source of draft tokens when the links between stages are slow
      */
     public Scheduler(long pipeline, Settings settings, Drafting drafting) {
         this.framing = new Framing(pipeline);
@@ -344,12 +351,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return this;
     }
 
-    /** Generations that run or wait. */
+    /** Returns the number of running and queued generations. */
     public int size() {
         return sequences.size();
     }
 
-    /** Pages that sequences hold now in each stage, those of kept ones included. */
+    /** Returns the KV pages in use in each stage, including the prefix cache. */
     public int pagesUsed() {
         return residents.pool.used();
     }
@@ -359,47 +366,47 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return residents.pool.states();
     }
 
-    /** Guessed tokens that the stages have verified. */
+    /** Returns how many draft tokens the stages have verified. */
     public long draftedTokens() {
         return drafted;
     }
 
-    /** Guessed tokens that were right. */
+    /** Returns how many draft tokens were accepted. */
     public long acceptedTokens() {
         return accepted;
     }
 
-    /** Generations that are over and whose pages may serve others. */
+    /** Returns the number of finished generations in the prefix cache. */
     public int kept() {
         return residents.kept();
     }
 
-    /** Positions of prompts that needed no computing, since another sequence began with the same tokens. */
+    /** Returns how many prompt positions the prefix cache has supplied. */
     public long reusedPositions() {
         return residents.reusedPositions();
     }
 
-    /** How many first tokens of a request the stages have in memory now. */
+    /** Returns the length of the request's prefix that the stages have in memory. */
     public int cachedFor(Request request) {
         return residents.cachedFor(new Sequence(request));
     }
 
-    /** Positions that were sent once more to stages that took over. */
+    /** Returns how many positions were replayed after failovers. */
     public long replayedPositions() {
         return replayed;
     }
 
-    /** Positions that stages which took over had copies of. */
+    /** Returns how many positions were restored from KV replicas after failovers. */
     public long takenUpPositions() {
         return takenUp;
     }
 
-    /** What stages were measured to take, since the last time that their number changed. */
+    /** Returns the stages' measured times since their number last changed. */
     public StageLoad load() {
         return load;
     }
 
-    /** What the way between two machines adds to a token. */
+    /** Returns the latency that a hop between two machines adds to a token. */
     public HopTimes hops() {
         return hops;
     }
@@ -484,7 +491,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             refuseWhatNeverFits();
             residents.admit(); // A request that can run at once needs no place in the queue.
         }
-        // While stages are missing, the requests that will run first lie in the queue too.
+        // While the pipeline is down, the queue also holds the requests that will run first.
         int startsLater = state == State.RUNNING
                 ? 0
                 : settings.maxActive() - residents.active().size();
@@ -523,7 +530,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         interrupt();
         state = State.DOWN;
         lost = message;
-        if (!ran) { // those who wait have done so since the last one that ran
+        if (!ran) { // The requests have been waiting since the last working pipeline.
             downUntilNanos = Math.min(nowNanos + settings.stall().toNanos(), patienceUntilNanos);
             return;
         }
@@ -535,7 +542,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** Somebody must take over in time; and however often others are tried, who waits is told something after twice that. */
+    /** Starts the failover timeout. However many pipelines are tried, clients get an error after twice that time. */
     private void waitFrom(long nowNanos) {
         downUntilNanos = nowNanos + settings.stall().toNanos();
         patienceUntilNanos = downUntilNanos + settings.stall().toNanos();
@@ -571,7 +578,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         takeOver(fresh, ready.copies());
         residents.shrink();
         state = ready.tried() ? State.RUNNING : State.TRYING;
-        tellReleased(); // of earlier epochs: whoever is told now takes nothing of them any more
+        tellReleased(); // The stages now reject earlier epochs, so their releases are safe.
         if (ready.tried()) {
             news.add(new Effect.Proven(ready.epoch()));
             return;
@@ -587,7 +594,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         framing.canary(canary, settings.canaryToken(), ready.epoch(), stages, effects);
     }
 
-    /** What the stages that took over lack is sent to them once more, or computed again from the first token. */
+    /** Plans how each sequence is restored on the fresh stages: by replay, or by recomputing from the first token. */
     private void takeOver(SortedSet<Integer> fresh, Map<Integer, CopiedPages> copies) {
         List<Group> groups = Group.of(fresh);
         for (Sequence sequence : List.copyOf(residents.active())) {
@@ -630,12 +637,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    // ------------------------------------------------------------------------------------------ what is back
+    // ----------------------------------------------------------------------------------------------- results
 
     private void done(Frame.TokensSampled result, long nowNanos) {
         MicroBatch batch = result.epoch().equals(epoch) ? underWay.remove(result.microBatch()) : null;
         if (batch == null) {
-            return; // an older epoch's, or a repeated one
+            return; // The result is a duplicate, or from an older epoch.
         }
         for (MicroBatch other : underWay.values()) {
             if (other.number - batch.number > 0) { // It has waited behind this one.
@@ -671,7 +678,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** The slice counts only if every guess before it was right, and their results have come. */
+    /** Takes a speculative slice's result, which counts only if all earlier drafts have returned and were accepted. */
     private void ranAhead(MicroBatch batch, List<Frame.SampledToken> tokens) {
         Sequence sequence = batch.sequences.getFirst();
         Slice slice = batch.slices.getFirst();
@@ -686,7 +693,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** One micro-batch fewer is under way with it. What went out behind a part that did not come back goes out once more. */
+    /**
+     * Notes that one of the sequence's micro-batches has returned. Whatever was sent after a failed chunk is sent
+     * again.
+     */
     private void isBack(Sequence sequence) {
         if (sequence.inFlight == 0) {
             if (sequence.states > 0
@@ -729,7 +739,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private void computed(Sequence sequence, Slice slice, List<Frame.SampledToken> tokens) {
         if (slice.firstPosition() != sequence.computed) {
-            return; // behind a part that failed
+            return; // An earlier chunk has failed.
         }
         if (slice.parent() != 0) {
             residents.detach(sequence);
@@ -778,7 +788,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** How many drafted tokens were what the last stage chose; -1 if the token behind them is missing. */
+    /** Returns how many draft tokens the last stage confirmed, or -1 if the token after them is missing. */
     private static int rightlyDrafted(Sequence sequence, Slice slice, List<Frame.SampledToken> tokens) {
         for (int i = 0; i < tokens.size(); i++) {
             if (tokens.get(i).position() != sequence.size() + i) {
@@ -836,7 +846,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             if (!batch.runsAhead() || sequence.ahead.isBack(batch.line)) {
                 sequence.ahead.drop();
             }
-            // A guess may fail for a reason that the real token will not have.
+            // A draft token may fail for a reason that the real token will not have.
             boolean followsSetback = sequence.setBack && failure.code() == ErrorCode.NOT_FOUND;
             sequence.setBack = setsBack;
             if (!sequence.over && !batch.runsAhead() && named.contains(slice.session()) && !followsSetback) {
@@ -845,9 +855,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                         sequence.asideUntilNanos = nowNanos + settings.stall().toNanos();
                     case NOT_FOUND, BUSY -> {
                         if (slice.copied()) {
-                            sequence.withoutCopies(); // then all of what was logged
+                            sequence.withoutCopies(); // The whole log is replayed instead.
                         } else if (batch.refill != null) {
-                            residents.recompute(sequence); // what was logged is gone: from the token ids, then
+                            residents.recompute(sequence); // The log is gone, so the token ids are sent again.
                         } else {
                             retry(sequence, failure.code(), failure.message());
                         }
@@ -859,7 +869,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** Once more from the first token, if it may. */
+    /** Restarts the sequence from its first token, unless it has used up its recoveries. */
     private void retry(Sequence sequence, ErrorCode code, String message) {
         if (++sequence.recoveries > sequence.request.maxRecoveries()) {
             fail(sequence, code, message);
@@ -868,7 +878,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    // ------------------------------------------------------------------------------------------ what goes out
+    // ---------------------------------------------------------------------------------------------- dispatch
 
     private void schedule(long nowNanos) {
         Epoch now = epoch;
@@ -877,17 +887,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
         refuseWhatNeverFits();
         residents.admit();
-        tellReleased(); // before what was put back goes out anew
+        tellReleased(); // Preempted sequences must be released before they are sent again.
         int limit = batching.limit();
         runAhead.ask(news);
         while (stepsUnderWay() < limit && batching.next(limit) || batching.nextGuesses()) {
-            tellReleased(); // Their room may be what this micro-batch takes.
+            tellReleased(); // This micro-batch may need the released pages.
             dispatch(now, nowNanos);
         }
         tellReleased();
     }
 
-    /** Guesses that run ahead are paced by time instead, and never hold a real token up. */
+    /** Speculative micro-batches do not count: they are paced by time, and never delay a real token. */
     private int stepsUnderWay() {
         int steps = 0;
         for (MicroBatch batch : underWay.values()) {
@@ -897,8 +907,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     /**
-     * What stages that took over lack goes out right behind the token that tries them. They may still wait for their last layers: then
-     * the first ones have computed it by the time that these come.
+     * Sends the replay right behind the canary. A new stage may still be downloading its last layers, and its first
+     * layers can do their share in the meantime.
      */
     private void refillAhead(long nowNanos) {
         Epoch now = epoch;
@@ -932,7 +942,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         runAhead.sent(batch.tokens);
         for (MicroBatch ahead : underWay.values()) {
             ahead.alone = false;
-            if (ahead.deadlineNanos != Long.MAX_VALUE) { // A short step cannot overtake a long part.
+            if (ahead.deadlineNanos != Long.MAX_VALUE) { // A short step cannot overtake a long chunk.
                 batch.deadlineNanos = Math.max(batch.deadlineNanos, ahead.deadlineNanos);
             }
         }

@@ -15,7 +15,10 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
-/** One sequence, as the {@link Scheduler} sees it: the token ids, which are the truth, and how far the stages are with them. */
+/**
+ * One sequence as the {@link Scheduler} sees it: its token ids, which are the source of truth, and the stages' progress
+ * on them.
+ */
 final class Sequence {
     /** An answer that went back to a snapshot computes up to so many tokens in one decode step. */
     static final int MOST_CATCH_UP = 32;
@@ -37,7 +40,7 @@ final class Sequence {
     /** What the draft block expects after the last token. */
     List<Integer> guesses = List.of();
 
-    /** How many guesses the step before asked for. */
+    /** How many draft tokens the previous step asked for. */
     int askedGuesses;
 
     private boolean catchesUp;
@@ -46,7 +49,7 @@ final class Sequence {
     private int size;
     SamplingState samplingState;
 
-    /** Positions that all stages hold, and positions that are there or on their way. */
+    /** The positions that all stages hold, and those that are held or in flight. */
     int computed;
 
     int dispatched;
@@ -54,58 +57,64 @@ final class Sequence {
     /** First positions that came from another sequence's pages. */
     int cached;
 
-    /** Micro-batches under way that it is in. */
+    /** The number of micro-batches in flight that contain it. */
     int inFlight;
 
-    /** Stages that took over and are to be filled up to what is computed, group after group. */
+    /** The new stages that must be refilled to the computed length, group by group. */
     List<Group> refill = List.of();
 
     int refilled;
     int refillDispatched;
 
-    /** Positions that a stage which took over can have from copies that it was sent. */
+    /** The positions that each new stage can restore from its KV replica. */
     private final Map<Integer, Integer> copied = new HashMap<>();
 
-    /** The stages whose copy ends in a snapshot. */
+    /** The stages whose replica ends in a snapshot. */
     private final Set<Integer> copiedStates = new HashSet<>();
 
-    /** Whom it begins as a copy of, until that has happened. */
-    @Nullable Sequence parent;
+    /** The sequence that it forks from, until the fork has happened. */
+    @Nullable
+    Sequence parent;
 
-    /** Who begin as a copy of it and have not yet. */
+    /** The number of sequences that are about to fork from it. */
     int children;
 
     boolean active;
 
     /** As {@link Scheduler.Input.SubmitTranscribed}. */
     boolean transcribed;
-    /** Nothing more is computed: it waits for what is under way, then its pages go. */
+    /** Whether it has ended. Its pages are freed once nothing is in flight. */
     boolean over;
-    /** Its pages are wanted by others. */
+    /** Whether it is being preempted, because other sequences need its pages. */
     boolean putBack;
     /** Whether the last stage knows how to sample. */
     boolean told;
-    /** It ended without a failure, so what was computed may serve others. */
+    /** Whether it ended without a failure, so that it may enter the prefix cache. */
     boolean whole;
 
-    /** When it was last in a micro-batch, counted. */
+    /** The counter value of its last micro-batch. */
     long turn;
 
-    /** Where the parts of its prompt begin and end, while it has the stages for itself; and how long it was when that was said. */
+    /** The chunk boundaries of its prompt while it has the stages to itself, and its length when they were planned. */
     private int[] cuts = {0};
 
     private int cutSize;
 
-    /** Share of drafted tokens that were right, of late. */
+    /** The recent acceptance rate of its draft tokens. */
     private double guessed = 0.6;
 
     private int undrafted;
     int recoveries;
 
-    /** A stage has set it aside until its experts have come. It goes on at this time at the latest; 0 while it is not set aside. */
+    /**
+     * A stage has set it aside until its experts have come. It resumes at this time at the latest, which is 0 while it
+     * is not set aside.
+     */
     long asideUntilNanos;
 
-    /** A micro-batch with it was given up for a slow expert, so those that are under way behind it will lack positions. */
+    /**
+     * Whether one of its micro-batches was abandoned for a slow expert, so that later ones in flight will find a gap.
+     */
     boolean setBack;
 
     Sequence(Scheduler.Request request) {
@@ -134,7 +143,7 @@ final class Sequence {
         return request.maxTokens() - generated() - 1;
     }
 
-    /** Whether its next step need not wait: nothing is on its way but guesses that were rejected. */
+    /** Returns whether its next step can go out, because only rejected drafts are in flight. */
     boolean isFree() {
         return inFlight == 0 || inFlight == ahead.dropped && dispatched == computed;
     }
@@ -171,7 +180,7 @@ final class Sequence {
         return Arrays.copyOf(tokens, size);
     }
 
-    /** Guesses that are mostly wrong cost more than they save; now and then they are tried again. */
+    /** Drafts that are mostly rejected cost more than they save, so they are only retried occasionally. */
     boolean isWorthDrafting() {
         return guessed > 0.25 || ++undrafted % 16 == 0;
     }
@@ -194,7 +203,11 @@ final class Sequence {
         return size - request.promptSize();
     }
 
-    /** Tokens of the part that goes out next. @param parts tokens of each part, of so many as are left */
+    /**
+     * Returns the size of the next chunk.
+     *
+     * @param parts gives the chunk sizes for a number of remaining tokens
+     */
     int nextPart(IntFunction<int[]> parts) {
         if (cutSize != size || dispatched < cuts[0] || dispatched >= cuts[cuts.length - 1]) {
             cuts = IntStream.concat(IntStream.of(dispatched), Arrays.stream(parts.apply(size - dispatched)))
@@ -221,18 +234,21 @@ final class Sequence {
         catchesUp = generated() > 0 && size - computed <= MOST_CATCH_UP;
     }
 
-    /** Where a refill ends. It has at least one token, which tells that the copies before it are there. */
+    /** Where a refill ends. It has at least one token, which proves that the replicas before it are there. */
     int refillEnd() {
         int end = Math.max(computed, fromCopies() + 1);
         return PictureSpan.batchEnd(request.pictures(), end - 1, end);
     }
 
-    /** Tokens that can go out as parts now. The last token of a scored prompt is none of them: it goes as a decode step. */
+    /**
+     * Returns how many tokens can go out as chunks now. The last token of a scored prompt goes as a decode step
+     * instead.
+     */
     int unsent() {
         return decodes() ? 0 : size - dispatched - (scores.areComplete() ? 0 : 1);
     }
 
-    /** Its last part is under way, and decode steps will follow. */
+    /** Returns whether its last chunk is in flight, and decode steps will follow. */
     boolean decodesSoon() {
         return unsent() == 0 && request.maxTokens() - generated() > 1;
     }
@@ -245,7 +261,7 @@ final class Sequence {
         return refill.isEmpty();
     }
 
-    /** A stage that took over can have these first positions from copies. */
+    /** Notes that a new stage can restore these first positions from its replica. */
     void copied(int stage, int positions, boolean withState) {
         if (withState) {
             copiedStates.add(stage);
@@ -255,13 +271,13 @@ final class Sequence {
         copied.put(stage, positions);
     }
 
-    /** What was copied is not there any more. */
+    /** Forgets the replicas, which the stages no longer have. */
     void withoutCopies() {
         copied.clear();
         refill(refill);
     }
 
-    /** These lack what is computed, but for what they have copies of. */
+    /** Sets the stages that lack the computed positions, apart from their replicas. */
     void refill(List<Group> groups) {
         refill = groups;
         refilled = fromCopies();
@@ -269,8 +285,8 @@ final class Sequence {
     }
 
     /**
-     * First positions of which all stages that are to be filled up next have copies. The last position is always computed: it tells that
-     * the others are there.
+     * Returns the prefix length that all stages of the next refill have as replicas. The last position is always
+     * recomputed, which proves that the others are there.
      */
     int fromCopies() {
         if (refill.isEmpty() || computed == 0) {
@@ -296,7 +312,7 @@ final class Sequence {
         return agree ? length : 0;
     }
 
-    /** The stages know nothing of it any more. */
+    /** Resets the sequence after the stages have dropped it. */
     void forget() {
         ahead.drop();
         snapshots.hold(List.of());

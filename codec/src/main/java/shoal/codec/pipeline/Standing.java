@@ -12,9 +12,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Who has which shard's layers ready, now. Of each shard's nodes the first computes, the others stand by; a shard may have none.
+ * The nodes that have each shard's layers ready. A shard's first node computes it, and the others are spares. A shard
+ * may have no node.
  *
- * @param holders for each shard, in the model's order, its nodes
+ * @param holders the nodes of each shard, in the model's order
  */
 public record Standing(List<List<NodeId>> holders) {
     public Standing {
@@ -22,7 +23,7 @@ public record Standing(List<List<NodeId>> holders) {
         holders = holders.stream().map(List::copyOf).toList();
     }
 
-    /** Nobody has anything yet. */
+    /** Returns the state in which no shard has a node. */
     public static Standing none(int shards) {
         return new Standing(java.util.Collections.nCopies(shards, List.of()));
     }
@@ -32,7 +33,11 @@ public record Standing(List<List<NodeId>> holders) {
         return holders.stream().noneMatch(List::isEmpty);
     }
 
-    /** Who computes each shard. @throws IllegalStateException if it isn't {@link #isWhole} */
+    /**
+     * Returns the node that computes each shard.
+     *
+     * @throws IllegalStateException if it isn't {@link #isWhole}
+     */
     public List<NodeId> computing() {
         if (!isWhole()) {
             throw new IllegalStateException("a shard has no node");
@@ -49,7 +54,10 @@ public record Standing(List<List<NodeId>> holders) {
         return holders.stream().anyMatch(nodes -> nodes.contains(node));
     }
 
-    /** Who may be next to a node that computes a shard: those of the shards before and behind it, who computes now first. */
+    /**
+     * Returns the possible neighbours of a shard's node: the holders of the shards before and after it, computing nodes
+     * first.
+     */
     public List<NodeId> besides(int shard) {
         var besides = new LinkedHashSet<NodeId>();
         int most = holders.stream().mapToInt(List::size).max().orElse(0);
@@ -65,19 +73,19 @@ public record Standing(List<List<NodeId>> holders) {
         return List.copyOf(besides);
     }
 
-    /** One more node has the shard ready; it stands by. */
+    /** Adds a node as a spare for the shard. */
     public Standing with(int shard, NodeId node) {
         return holds(shard, node) ? this : replaced(shard, appended(holders.get(shard), node));
     }
 
-    /** A node is gone, or takes no work any more. */
+    /** Removes a node that is gone or takes no more work. */
     public Standing without(NodeId gone) {
         return new Standing(holders.stream()
                 .map(nodes -> nodes.stream().filter(node -> !node.equals(gone)).toList())
                 .toList());
     }
 
-    /** These nodes compute from now on, one for each shard; who did so stands by. */
+    /** Makes these nodes the stages, one for each shard. The previous stages become spares. */
     public Standing computedBy(List<NodeId> computing) {
         requireRange("nodes", computing.size(), holders.size(), holders.size());
         var all = new ArrayList<List<NodeId>>();
@@ -92,8 +100,9 @@ public record Standing(List<List<NodeId>> holders) {
     }
 
     /**
-     * Ways to compute with what is ready, best first: as it is, then with another node for one shard, where a way between two machines
-     * may be at fault that both are not. Each names one node for each shard; empty if a shard has none.
+     * Returns the routes through the ready nodes, best first: the current one, then those that replace one node, in
+     * case a link between two healthy nodes is at fault. Each names one node per shard. The list is empty if a shard
+     * has no node.
      */
     public List<List<NodeId>> ways() {
         if (!isWhole()) {
@@ -112,7 +121,7 @@ public record Standing(List<List<NodeId>> holders) {
         return List.copyOf(ways);
     }
 
-    /** A way on which some nodes compute nothing, staying close to the present one; null if there is none. */
+    /** Returns a route close to the current one that avoids these nodes, or null if there is none. */
     public @Nullable List<NodeId> computingWithout(Set<NodeId> spared) {
         var way = new ArrayList<NodeId>();
         for (List<NodeId> nodes : holders) {
@@ -128,16 +137,16 @@ public record Standing(List<List<NodeId>> holders) {
         return List.copyOf(way);
     }
 
-    /** What a node should load next to stand by. */
+    /** The shard that a node should load next as a spare. */
     public record Spare(NodeId node, int shard) {}
 
     /**
-     * The next spare to be made, or null when there is nothing more to do: nodes that hold nothing get the shard with the fewest
-     * copies; then who computes nothing gets what nobody stands by for yet. What a node holds on disk is preferred.
+     * Returns the next spare to load, or null if there is none. Nodes that hold nothing get the least replicated shard.
+     * Then nodes that compute nothing get shards without a spare. A shard on the node's disk is preferred.
      *
-     * @param shardBytes memory that each shard needs
-     * @param nodes who takes work
-     * @param failed spares that could not be made
+     * @param shardBytes the memory that each shard needs
+     * @param nodes the nodes that take work
+     * @param failed the spares that could not be loaded
      */
     public @Nullable Spare nextSpare(List<Long> shardBytes, List<PlacementPlanner.Candidate> nodes, Set<Spare> failed) {
         return nextSpare(shardBytes, nodes, failed, Privacy.NONE);

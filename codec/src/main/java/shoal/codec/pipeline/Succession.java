@@ -10,13 +10,13 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 
 /**
- * Which of the coordinators of a model works, as one of them sees it: it looks for one that works and follows its journal, works itself
- * when that one is lost or there is none, and works no more when it is outranked. Who takes over does so under a later term, and nodes
- * that have heard of a later term refuse the work of an earlier one: so a coordinator that was only frozen or cut off gets no more tokens
- * from any node that its successor uses.
+ * Decides, from one coordinator's view, which of a model's coordinators is the primary. It looks for a primary and
+ * follows its journal, takes over when the primary is lost or absent, and steps down when it is outranked. A takeover
+ * starts a later term, and nodes that know a later term refuse the work of an earlier one. A coordinator that was only
+ * frozen or partitioned is thus fenced off from every node that its successor uses.
  *
- * <p>Two may still work at once, each with nodes of its own, while the network between them is cut. That they tell nobody different tokens
- * for the same answer is the law of the {@link Journal}.
+ * <p>During a partition two coordinators may still work at once, each with its own nodes. The {@link Journal}
+ * guarantees that they never send different tokens for the same answer.
  */
 public final class Succession implements Machine<Succession.Input, Succession.Effect> {
     /** What can happen. */
@@ -24,16 +24,16 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         /** @param works whether to work without looking for others first */
         record Begin(boolean works) implements Input {}
 
-        /** Another coordinator works for the model, and lets itself be followed. */
+        /** Another coordinator is the model's primary, and accepts followers. */
         record Works(NodeId other, int term) implements Input {}
 
         /** Another coordinator stands by for the model. */
         record StandsBy(NodeId other) implements Input {}
 
-        /** The journal of the one that is followed has broken off. */
+        /** The primary's journal stream has broken. */
         record Broken() implements Input {}
 
-        /** It has ended, or is silent for too long. */
+        /** The other coordinator has ended, or has been silent for too long. */
         record Lost(NodeId other) implements Input {}
 
         /** A node works for another coordinator under this term. */
@@ -44,28 +44,28 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     /** What to do. */
     public sealed interface Effect {
-        /** Ask all coordinators that can be found whether they work. */
+        /** Ask all discoverable coordinators whether they are the primary. */
         record Look() implements Effect {}
 
-        /** Keep a copy of this one's journal, and watch it; forget what is known of others' answers. */
+        /** Replicate this primary's journal and watch it, discarding any earlier journal. */
         record Follow(NodeId leader) implements Effect {}
 
-        /** Give the work, and go on with what the journal has. */
+        /** Become the primary, and continue the journal's answers. */
         record Work(int term) implements Effect {}
 
-        /** Work no more; whatever runs here ends. */
+        /** Step down, and end all running answers. */
         record Rest() implements Effect {}
     }
 
-    /** How long one that works is looked for. */
+    /** How long to search for a primary. */
     static final Duration PATIENCE = Duration.ofSeconds(3);
 
     private static final long LOOK_NANOS = Duration.ofMillis(300).toNanos();
     private static final long LATER_LOOK_NANOS = Duration.ofSeconds(10).toNanos();
-    /** Somebody who stood by so long ago may still do. */
+    /** A standby that was seen within this time may still be one. */
     private static final long REMEMBER_NANOS = Duration.ofSeconds(25).toNanos();
 
-    /** An answer to the last look or the one before. */
+    /** This time covers the answers to the last two searches. */
     private static final long LATELY_NANOS = Duration.ofSeconds(2).toNanos();
 
     private enum State {
@@ -92,12 +92,12 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         return state == State.WORKING;
     }
 
-    /** Who is followed, or null. */
+    /** Returns the primary that this coordinator follows, or null. */
     public @Nullable NodeId leader() {
         return leader;
     }
 
-    /** The one under which this one works, or the latest that it has heard of. */
+    /** Returns this coordinator's term as primary, or the latest term that it knows. */
     public int term() {
         return term;
     }
@@ -184,7 +184,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         }
     }
 
-    /** Of several who stand by, the one with the smallest id takes over. */
+    /** Among several standbys, the one with the smallest id takes over. */
     private boolean isAnElderThere(long now, long within) {
         return standingBy.entrySet().stream()
                 .anyMatch(other -> other.getKey().compareTo(self) < 0 && now - other.getValue() <= within);

@@ -21,7 +21,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Holdings.Holding;
 
 /**
- * Keeps a pipeline standing while nodes come, go, die and rest: placement, failover and hand-over.
+ * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
  *
  * <p>At most one {@link Job} runs at a time, and it ends when a canary token has passed a new way:
  *
@@ -32,13 +32,12 @@ import shoal.codec.pipeline.Holdings.Holding;
  *   a node is slow, or a plan is better:                                    LOADING → TRYING
  * </pre>
  *
- * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
- * relieves those that want to go, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
+ * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares, releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
  */
 public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public static final Duration RETRY = Duration.ofSeconds(1);
 
-    /** A node that names a higher epoch lies. */
+    /** A higher epoch from a node is not believed. */
     private static final int MAX_HEARD_EPOCH = 1 << 30;
 
     private static final long NEVER = Long.MAX_VALUE;
@@ -49,17 +48,17 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** A plan for many unlike nodes takes long, so the pause after a search is at least this multiple of it. */
     private static final long PAUSE_TO_SEARCH = 50;
 
-    /** New requests wait this long for a failover; later ones are refused with the reason. */
+    /** New requests wait this long for a failover. Later ones are refused with the reason. */
     private static final Duration TAKE_OVER = Duration.ofSeconds(30);
 
-    /** For a canary through stages that may be cold. */
+    /** The time allowed for a canary, whose stages may be cold. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private static final Duration PATIENCE_WITH_CHOICE = Duration.ofSeconds(5);
 
     /**
-     * @param nodes how many to wait for before the first placement
-     * @param spares whether idle nodes stand by
+     * @param nodes how many nodes to wait for before the first placement
+     * @param spares whether idle nodes load replicas
      * @param placedFor as {@link PlacementPlanner.Question#sequences}; null to follow the demand
      */
     public record Settings(
@@ -73,9 +72,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         TRYING
     }
 
-    /** One attempt to bring a way into use. */
+    /** One attempt to bring a route into use. */
     private static final class Job {
-        /** Whether an old way served when it began. */
+        /** Whether an old route was serving when the job began. */
         final boolean moves;
 
         final Set<Long> awaited = new HashSet<>();
@@ -87,13 +86,15 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Set<NodeId> leaving = Set.of();
         Duration patience = PATIENCE;
 
-        @Nullable String failure;
+        @Nullable
+        String failure;
 
-        /** Whether a node came or went since it began, so that a failure says nothing about the next attempt. */
+        /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
-        /** During LOADING this is the way that waiting answers take while its last layers still come. */
-        @Nullable Way tried;
+        /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
+        @Nullable
+        Way tried;
 
         boolean withAnswers;
         boolean passed;
@@ -122,10 +123,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private @Nullable Job job;
     private @Nullable Way serving;
 
-    /** The way that broke a moment ago. Requests are still taken, and wait for the next one. */
+    /** The route that has just broken. Requests are still accepted, and wait for the next one. */
     private @Nullable Way interrupted;
 
-    /** The way for which a better one is being searched, and the search's ticket. */
+    /** The route for which a better one is being searched, and the search's ticket. */
     private @Nullable Way improving;
 
     private long improvingTicket;
@@ -137,7 +138,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private Epoch nextEpoch = Epoch.FIRST;
     private boolean working;
 
-    /** The last node wants to go: running answers are finished, and no new ones begun. */
+    /** Whether the last node is leaving, so that running answers finish and no new ones start. */
     private boolean draining;
 
     /** Whether nodes may hold layers that nothing needs. */
@@ -162,34 +163,34 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         needed = settings.nodes();
     }
 
-    /** The way that is ready to be used now, or null. */
+    /** Returns the route that is ready now, or null. */
     public @Nullable Way ready() {
         return draining ? null : serving;
     }
 
-    /** The way that requests may be given to: it is ready, or others are about to take over. Null if neither. */
+    /** Returns the route that accepts requests, because it is ready or a failover is under way; otherwise null. */
     public @Nullable Way accepting() {
         return serving != null || draining ? ready() : interrupted;
     }
 
-    /** Why no way is ready, as a sentence. */
+    /** Explains in a sentence why no route is ready. */
     public String whyNotReady() {
         return trouble == null ? "it waits for " + waitingFor + "." : trouble;
     }
 
-    /** Whether no way can be ready until another node joins: there are too few, or they have too little memory. */
+    /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
     public boolean waitsForNodes() {
         return working
                 && ready() == null
                 && (draining || roster.working().size() < needed || trouble != null && troubleIsMemory);
     }
 
-    /** The newest epoch that was given out, here or by others. */
+    /** Returns the newest epoch that this or another coordinator has issued. */
     public Epoch epoch() {
         return new Epoch(Math.max(0, nextEpoch.number() - 1));
     }
 
-    /** For how many sequences at once layers are placed now. */
+    /** Returns the number of concurrent sequences that the placement is optimised for. */
     public int sequences() {
         return Objects.requireNonNullElse(settings.placedFor(), demand.sequences());
     }
@@ -309,7 +310,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             notPassed(job.tried.epoch(), lost);
         }
-        // A node that is gone answers nothing.
+        // A lost node will never answer its open transfers.
         Map<Long, Transfer> open = new LinkedHashMap<>(transfers);
         open.forEach((ticket, transfer) -> {
             if (transfer.holding().node().equals(node)) {
@@ -436,7 +437,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    /** Lets those go that want to, once nothing depends on them. */
+    /** Releases the draining nodes on which nothing depends any more. */
     private void relieve() {
         for (NodeId node : roster.leaving()) {
             boolean computes = serving != null && serving.runsOn(node);
@@ -525,7 +526,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    /** When all ways failed though all nodes are there, one after another is left out, in case it is at fault. */
+    /** If all routes fail although all nodes are alive, one node after another is left out, in case it is at fault. */
     private @Nullable NodeId suspect() {
         List<NodeId> all = roster.ids();
         return failures == 0 || all.size() < 2 ? null : all.get((failures - 1) % all.size());
@@ -607,7 +608,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         tend();
     }
 
-    /** No node can take over from one that wants to go. */
+    /** Stops accepting requests, because no node can take over from one that is leaving. */
     private void drain() {
         if (!draining) {
             note(true, "a node wants to go and nobody can take its layers over; no new requests are taken");
@@ -622,7 +623,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    /** Loads what is missing while the present way serves, then moves. */
+    /** Loads what is missing while the current route serves, then switches. */
     private void move(List<LayerRange> cut, List<NodeId> nodes, String why) {
         note(false, "layers move: " + why);
         draining = false;
@@ -656,7 +657,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         proceed(running);
     }
 
-    /** Goes on to the next phase once every load or unload of this one is answered. */
+    /** Enters the next phase once every load or unload of this phase is answered. */
     private void proceed(Job running) {
         if (running.awaited.isEmpty() && running.phase == Phase.CLEARING && roster.hasAll(running.nodes)) {
             running.phase = Phase.LOADING;
@@ -694,7 +695,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return tickets;
     }
 
-    /** Answers that wait go on as soon as every node has its first layers. */
+    /** Waiting answers resume as soon as every node has its first layers. */
     private void usable(long ticket) {
         Job loading = job;
         if (loading != null
@@ -755,7 +756,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    /** @param why the way before has failed */
+    /** @param why the reason for which the previous route failed */
     private void tryNext(Job running, String why) {
         String reason = why;
         for (List<NodeId> nodes = running.untried.poll(); nodes != null; nodes = running.untried.poll()) {
@@ -873,7 +874,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         interrupted = null;
         trouble = null;
         failures = 0;
-        needed = 1; // From now on, the nodes that are left must do.
+        needed = 1; // From now on, the remaining nodes must suffice.
         refused = List.of();
         untidy = false;
         lookNanos = lookNanos == NEVER ? after(LOOK_AGAIN) : lookNanos;
@@ -895,7 +896,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    // -------------------------------------------------------------------------------------------- small
+    // ------------------------------------------------------------------------------------------- helpers
 
     private static List<Holding> holdingsOf(List<LayerRange> cut, List<NodeId> nodes) {
         return IntStream.range(0, cut.size())

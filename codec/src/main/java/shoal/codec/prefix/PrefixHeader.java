@@ -12,12 +12,12 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
 /**
- * The start of a prefix file, which fixes where everything else lies (docs/PREFIXES.md). The parts follow it in order. Each has a
- * CRC-32C for each of its blocks, and then these blocks: its pages, then its snapshots.
+ * The start of a prefix file, which fixes where everything else lies (docs/PREFIXES.md). The parts follow it in order.
+ * Each has a CRC-32C for each of its blocks, and then these blocks: its pages, then its snapshots.
  *
  * @param snapshots the lengths, ascending, at which the file has the states that cannot be cut
  * @param tokens those of a published prefix, so that it can be checked; empty in all others
- * @param salt random in a file that is lent, so that nobody can derive its pieces root from a guessed prompt
+ * @param salt random in a file that is lent, so that its pieces root cannot be derived from a guessed prompt
  */
 public record PrefixHeader(
         StateKind kind,
@@ -37,7 +37,7 @@ public record PrefixHeader(
     private static final int MAX_PARTS = 8192;
     private static final int NAME_DIGITS = 32;
 
-    /** One thing that a layer remembers, with the bytes that it takes in each page and in each snapshot. */
+    /** One part of a layer's state, with the bytes that it takes in each page and in each snapshot. */
     public record Part(int layer, long pageBytes, long snapshotBytes) {
         public Part {
             Bounds.requireRange("bytes of a page", pageBytes, 0, 1 << 24);
@@ -91,7 +91,7 @@ public record PrefixHeader(
         return within.isEmpty() ? null : new Coverage(layers, within.getLast(), within);
     }
 
-    /** Where each part begins, counted from the end of the header. One more entry tells where the last one ends. */
+    /** Where each part begins, counted from the end of the header. One more entry gives where the last one ends. */
     public long[] partOffsets() {
         var offsets = new long[parts.size() + 1];
         for (int i = 0; i < parts.size(); i++) {
@@ -136,7 +136,11 @@ public record PrefixHeader(
                 .asBuffer();
     }
 
-    /** The size of the whole header, told by its first {@link #LEAD_BYTES}. @throws MalformedException if they begin no prefix file */
+    /**
+     * Returns the size of the whole header from its first {@link #LEAD_BYTES}.
+     *
+     * @throws MalformedException if they begin no prefix file
+     */
     public static int sizeOf(ByteBuffer lead) {
         var in = new ByteCursor(lead);
         if (in.readLong("magic number") != MAGIC) {
@@ -149,7 +153,10 @@ public record PrefixHeader(
         return LEAD_BYTES + size;
     }
 
-    /** @param bytes as many as {@link #sizeOf} told. @throws MalformedException if they are damaged */
+    /**
+     * @param bytes as many as {@link #sizeOf} returned.
+     * @throws MalformedException if they are damaged
+     */
     public static PrefixHeader read(ByteBuffer bytes) {
         var whole = new ByteCursor(bytes);
         whole.readSlice("magic number and size", LEAD_BYTES - Integer.BYTES);

@@ -10,16 +10,17 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Machine;
 
 /**
- * Chooses the route on which one side of a link sends. A route is used only after a probe with a random nonce was answered on it, so
- * nobody can turn traffic to an address that does not lead to the peer. Each side chooses for itself.
+ * Chooses the route on which one side of a link sends; each side chooses for itself. A route is used only after it has
+ * returned a probe's random nonce, so an attacker cannot divert traffic to another address.
  *
- * <p>The peer's own addresses are probed at once. Its outer addresses are probed by both sides at the same moment, which the dialling
- * side names in the other's clock: a router that answers strangers gives its machine another port if the peer's packet comes first.
- * Every other time each side primes its router first, so that the moment need not be hit; that spoils the punch only where the two
- * routers are neighbours. After a failure nothing goes that way until such a router has forgotten it.
+ * <p>The peer's private addresses are probed at once. Its external addresses need hole punching: both sides probe at
+ * the same moment, which the dialling side names in the other's clock. The timing matters because some routers assign
+ * another port if the peer's packet comes first. In every other attempt each side first primes its router, so that the
+ * timing is uncritical; that fails only where the two routers are neighbours. After a failure, the route stays silent
+ * until such a router has dropped its mapping.
  */
 public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Effect> {
-    /** What can happen. */
+    /** An event. */
     public sealed interface Input {
         /** The relays that this side is registered at now. */
         record Relays(List<Route.Relayed> routes) implements Input {}
@@ -48,7 +49,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         record Tick() implements Input {}
     }
 
-    /** What the machine wants. */
+    /** An action for the driver. */
     public sealed interface Effect {
         /** @param large whether it is padded to the size of the link's largest datagram */
         record Probe(Route route, long nonce, boolean large) implements Effect {}
@@ -58,7 +59,10 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
 
         record AskToPunch(long peerNanos) implements Effect {}
 
-        /** One datagram that dies just behind this side's router, which then has its mapping before the peer's probes come. */
+        /**
+         * Send one datagram whose TTL expires just beyond this side's router, which creates the mapping before the
+         * peer's probes arrive.
+         */
         record Prime(Endpoint address) implements Effect {}
     }
 
@@ -78,16 +82,18 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private static final long PACE = 100 * MILLI;
     private static final long CLOCK_PACE = 30 * MILLI;
 
-    /** For routes in reserve; it also keeps their mappings alive. */
+    /** The probe interval of backup routes. It also keeps their NAT mappings alive. */
     private static final long SLOW_PACE = 2_000 * MILLI;
 
-    /** The route in use is watched so long after the last data, which is longer than between two beats of a serving node. */
+    /**
+     * The active route is probed for this long after the last data, which exceeds a serving node's heartbeat interval.
+     */
     private static final long LINGER = 350 * MILLI;
 
-    /** Beside two round trips, so that one lost probe raises no suspicion. */
+    /** This is added to two round trips, so that one lost probe raises no suspicion. */
     private static final long GRACE = 150 * MILLI;
 
-    /** Data that still comes does not save a route whose probes go unanswered for so long: it works one way only. */
+    /** A route whose probes go unanswered for this long works in one direction only, even if data still arrives. */
     private static final long ONE_WAY = 2_000 * MILLI;
 
     private static final long TRY_FOR = 1_500 * MILLI;
@@ -263,7 +269,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         failedPunches = 0;
     }
 
-    /** A probe from an address that nobody has told comes from behind a router that takes a new port for each peer. */
+    /** A probe from an unadvertised address comes from behind a symmetric NAT. */
     private void probed(Route route, long now) {
         Path path = paths.get(route);
         if (path == null && route instanceof Route.Direct || path != null && !path.proven) {
@@ -310,7 +316,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             punches = 0;
             failedPunches = 0;
         }
-        if (wantsPunch(now)) { // as in NTP, the quickest exchange says most about the other clock
+        if (wantsPunch(now)) { // As in NTP, the quickest exchange gives the best clock offset.
             clockSamples++;
             if (roundTrip < clockRoundTrip) {
                 clockRoundTrip = roundTrip;

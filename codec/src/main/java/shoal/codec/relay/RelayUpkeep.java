@@ -27,7 +27,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
         /** The stream of the registration in use is gone. */
         record Closed() implements Input {}
 
-        /** Links carry data, so somebody may wait for this process. */
+        /** Links carry data, so a peer may be waiting for this process. */
         record Busy() implements Input {}
 
         record Tick() implements Input {}
@@ -87,7 +87,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
             case Input.Bound(boolean moved) -> {
                 unansweredSince = NEVER;
                 silent = false;
-                if (moved) { // QUIC follows only a few changes of a client's address
+                if (moved) { // QUIC follows only a few changes of a client's address.
                     udpAt = Math.min(udpAt, now + FIRST_PAUSE);
                 }
             }

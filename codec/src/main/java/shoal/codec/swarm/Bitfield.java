@@ -7,8 +7,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * A set of pieces of one file, numbered from 0. Immutable. As bytes: one bit a piece, the first piece in the highest bit
- * of the first byte, spare bits zero (BEP 3).
+ * A set of pieces of one file, numbered from 0. Instances are immutable. The encoding has one bit per piece, the first
+ * piece in the highest bit of the first byte, spare bits zero (BEP 3).
  */
 public final class Bitfield {
     /** More pieces than any piece layer of 2 MiB names, with room for other clients' files; 2 MiB of bits. */
@@ -90,7 +90,7 @@ public final class Bitfield {
         return bits.cardinality();
     }
 
-    /** Bytes of the pieces in the set, of a file that is cut so: its last piece may be shorter. */
+    /** Returns the total size of the set's pieces in a file of this shape, whose last piece may be shorter. */
     public long sizeIn(Pieces pieces) {
         long bytes = (long) count() * pieces.pieceLength();
         int last = pieces.count() - 1;
@@ -109,12 +109,12 @@ public final class Bitfield {
         return bits.nextClearBit(0) >= size;
     }
 
-    /** The first piece of the set at from or behind it, or -1. */
+    /** The first piece of the set at or after from, or -1. */
     public int nextSet(int from) {
         return bits.nextSetBit(from);
     }
 
-    /** The first piece not in the set at from or behind it, or -1. */
+    /** The first piece not in the set at or after from, or -1. */
     public int nextClear(int from) {
         int piece = bits.nextClearBit(from);
         return piece < size ? piece : -1;

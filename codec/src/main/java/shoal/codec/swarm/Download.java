@@ -18,38 +18,40 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 
 /**
- * Fetches the wanted pieces of one file from many sources at once. A piece comes whole from one source, so that a wrong
- * hash has one culprit; near the end a piece may be asked of a second, faster one, and the first to complete it wins. The
- * caller keeps a buffer per (peer, piece), hashes it when told to, writes it, and reports.
+ * Downloads the wanted pieces of one file from many sources at once. Each piece comes from a single source, so a bad
+ * hash has one culprit. In the endgame a piece may also be requested from a faster source, and the first complete copy
+ * wins. The caller keeps a buffer per (peer, piece), hashes and writes it on {@link Effect.Verify}, and reports the
+ * result.
  *
- * <p>Peers go before the origin: a piece that a peer has is asked of the origin only when the peers are much slower than
- * it. Each source has a window of bytes asked for ahead that grows with its bandwidth × delay, so no piece waits for a
- * round trip.
+ * <p>Peers come before the origin, which is asked for a piece that a peer has only if the peers are much slower. Each
+ * source's request window grows with its bandwidth-delay product, so no piece waits for a round trip.
  */
 public final class Download implements Machine<Download.Input, Download.Effect> {
     private static final int MAX_REQUEST_BLOCKS = Frame.RequestPiece.MAX_BLOCKS;
 
     /**
-     * Of what may be held, this part may wait to be hashed before nothing more is asked for: where bytes come faster than they are hashed and
-     * written, they would soon take new memory all the time, and have left the processor's caches when their turn comes.
+     * Requests pause while more than 1/8 of the memory budget waits to be hashed. A longer backlog would keep touching
+     * new memory, and would leave the CPU caches before it is hashed.
      */
     private static final int VERIFYING_PART = 8;
 
     private static final long PLACED_NANOS = 1_000_000_000L;
     private static final int MAX_PLACED_KEPT = 1 << 17;
     private static final int MAX_RUNS_TOLD = 1024;
-    /** Who would take so many times as long for a piece is not waited for at the end. */
+    /** The endgame does not wait for a source that would take this many times longer for a piece. */
     private static final double HOPELESS = 20;
-    /** At most one piece in so many is asked for twice: less than a hundredth, with what else goes wrong. */
+    /** At most one piece in this many is requested twice, which keeps all duplicates below 1 %. */
     private static final int PIECES_PER_SECOND_COPY = 200;
 
     private static final long SPARING_PATIENCE_NANOS = 2_000_000_000L;
     private static final long GUESSED_DELAY_NANOS = 200_000_000L;
     private static final long ENDGAME_INTERVAL_NANOS = 20_000_000L;
     private static final long ENDGAME_SLACK_NANOS = 50_000_000L;
-    /** An origin that peers can stand in for gives one piece in so many, to show how fast it is. */
+    /** An origin that peers could replace still sends one piece in this many, so that its rate is known. */
     private static final int PIECES_PER_TRIAL_PIECE = 100;
-    /** The same again after so long, and whenever the download has lasted twice as long: it may have been busy just then. */
+    /**
+     * The trial repeats after this time, and whenever the download's age doubles, since the origin may have been busy.
+     */
     private static final long TRIAL_AGAIN_NANOS = 60_000_000_000L;
 
     private static final double GUESSED_ORIGIN_RATE = 1 << 20;
@@ -58,18 +60,18 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private static final int UNASKED_BLOCKS_ALLOWED = 64;
 
     /**
-     * What can be tuned.
+     * Tuning parameters.
      *
-     * @param firstWindowPieces asked for ahead of a source not yet measured
-     * @param maxWindowBytes asked for ahead of one source
-     * @param maxHeldBytes of pieces asked for or being hashed, of all sources together: bounds the caller's buffers
-     * @param originPauseNanos how long the origin is left alone at the start and after a peer with something has joined
-     * @param stallNanos without a block from a source that owes some, it counts as failed
-     * @param giveUpNanos without a block from anybody the download fails
-     * @param needPeersNanos between two calls for peers
-     * @param progressNanos between two reports of progress
-     * @param bytesPerSecondPerPeer asked of each source; {@link RateLimit#UNLIMITED} for no limit
-     * @param maxPeers sources at once; whoever comes beyond them is not asked
+     * @param firstWindowPieces the request window of a source that is not yet measured
+     * @param maxWindowBytes the largest request window of one source
+     * @param maxHeldBytes the total of pieces that are requested or being hashed, which bounds the caller's buffers
+     * @param originPauseNanos how long the origin is not asked, at the start and after a peer with pieces has joined
+     * @param stallNanos how long a source may owe blocks and send none before it counts as failed
+     * @param giveUpNanos how long all sources may be silent before the download fails
+     * @param needPeersNanos the interval between searches for peers
+     * @param progressNanos the interval between progress reports
+     * @param bytesPerSecondPerPeer the rate limit per source, or {@link RateLimit#UNLIMITED}
+     * @param maxPeers the most sources at once; further ones are ignored
      */
     public record Settings(
             int firstWindowPieces,
@@ -121,7 +123,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                     maxPeers);
         }
 
-        /** @param heldBytes of pieces asked for or being hashed, of all sources together */
+        /** @param heldBytes the total of pieces that are requested or being hashed */
         public Settings withBudget(long heldBytes, int peers, long ratePerPeer) {
             return new Settings(
                     firstWindowPieces,
@@ -137,29 +139,29 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** What can happen. Pieces and blocks are checked against the file's shape: they come from peers. */
+    /** An event. Piece and block numbers come from peers, so they are checked against the file's shape. */
     public sealed interface Input {
-        /** A source is there; ignored while it is banned. Joining again replaces what it has. */
+        /** A source has connected. A banned one is ignored, and a second join replaces its piece set. */
         record PeerJoined(PeerKey peer, SourceClass sourceClass, Bitfield has) implements Input {}
 
         /** A source has verified further pieces. */
         record PeerHas(PeerKey peer, int firstPiece, int pieceCount) implements Input {}
 
         /**
-         * A source has given these pieces to somebody else and wants them fetched there ({@link FirstCopies}). From now on it
-         * is asked only for what others lack.
+         * A source has given these pieces to another peer, and redirects requests there ({@link FirstCopies}). From now
+         * on it is asked only for pieces that other peers lack.
          */
         record PeerPlaced(PeerKey peer, int firstPiece, int pieceCount) implements Input {}
 
         record PeerLeft(PeerKey peer) implements Input {}
 
-        /** Whole blocks have come from a source, asked for or not. */
+        /** Whole blocks have arrived from a source, whether requested or not. */
         record BlocksArrived(PeerKey peer, long firstBlock, int blockCount) implements Input {}
 
-        /** A source won't send these blocks: it has them no longer (gone), or not now. */
+        /** A source will not send these blocks. It no longer has them if {@code gone} is set, and is busy otherwise. */
         record RequestRefused(PeerKey peer, long firstBlock, int blockCount, boolean gone) implements Input {}
 
-        /** A source sends us elsewhere for these blocks, as by {@link PeerPlaced}: no failure of its. */
+        /** A source redirects these blocks, as with {@link PeerPlaced}. This does not count as a failure. */
         record RequestElsewhere(PeerKey peer, long firstBlock, int blockCount) implements Input {}
 
         /** The bytes of these pieces have the right hashes and are written. */
@@ -168,7 +170,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         /** The bytes of a piece from this source have a wrong hash. */
         record PieceRefused(PeerKey peer, int piece) implements Input {}
 
-        /** Somebody waits for these pieces: they go first. */
+        /** A reader waits for these pieces, so they go first. */
         record Prioritise(int firstPiece, int pieceCount) implements Input {}
 
         /** The disk is full or broken. */
@@ -182,35 +184,35 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     /** A piece as it came from a source. */
     public record Copy(PeerKey peer, int piece) {}
 
-    /** What the download wants. */
+    /** An action for the driver. */
     public sealed interface Effect {
-        /** Ask a source for neighbouring blocks, at most {@link Frame.RequestPiece#MAX_BLOCKS}. */
+        /** Request consecutive blocks from a source, at most {@link Frame.RequestPiece#MAX_BLOCKS}. */
         record Request(PeerKey peer, long firstBlock, int blockCount) implements Effect {}
 
-        /** These blocks are no longer wanted from this source: drop their buffer. They may still come. */
+        /** Cancel these blocks and drop their buffer. They may still arrive. */
         record CancelRequest(PeerKey peer, long firstBlock, int blockCount) implements Effect {}
 
-        /** The piece from this source is whole: hash it, write it if right, and report either way. */
+        /** Hash this source's complete piece, write it if it is correct, and report either way. */
         record Verify(PeerKey peer, int piece) implements Effect {}
 
         /** Tell all peers that these pieces are here. */
         record Announce(int firstPiece, int pieceCount) implements Effect {}
 
-        /** Tell a source that spares itself that these pieces are here, so that it sends others here for them. */
+        /** Tell a seeder of first copies that these pieces are here, so that it can redirect other peers. */
         record TellSource(PeerKey peer, int firstPiece, int pieceCount) implements Effect {}
 
-        /** Close the connection to a source, and don't open it again before then. */
+        /** Close the connection to a source, and do not reopen it before the given time. */
         record Ban(PeerKey peer, BanReason reason, long untilNanos) implements Effect {}
 
-        /** No source is known for these pieces: look for more. Repeated while that is so. */
+        /** Search for more sources, since none has these pieces. The effect repeats while that is so. */
         record NeedPeers(Bitfield missing) implements Effect {}
 
         record Progress(long verifiedBytes, long wantedBytes, double bytesPerSecond) implements Effect {}
 
-        /** All wanted pieces are verified. Nothing follows. */
+        /** All wanted pieces are verified. This is the last effect. */
         record Finished(Totals totals) implements Effect {}
 
-        /** It can't go on. Nothing follows. What is verified stays valid. */
+        /** The download has failed, but its verified pieces stay valid. This is the last effect. */
         record Failed(Bitfield missing, String cause) implements Effect {}
     }
 
@@ -221,7 +223,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     }
 
     /**
-     * Where bytes came from.
+     * Byte counts by source.
      *
      * @param peers verified bytes from peers
      * @param origin verified bytes from the origin
@@ -249,19 +251,19 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         final PeerKey key;
         final SourceClass sourceClass;
         final BitSet has;
-        boolean hasAll; // since it came, and as long as it does not say otherwise
+        boolean hasAll; // True from its join until it refuses a piece as gone.
         final PeerScore score;
         final Map<Integer, Claim> claims = new LinkedHashMap<>();
         long owedBytes;
-        long waitingSinceNanos; // the last block, or the first request after idleness
+        long waitingSinceNanos; // The last block, or the first request after an idle time.
         long lastEndgameNanos = Long.MIN_VALUE / 2;
         long unaskedBlocks;
-        long betterAreSlowSinceNanos = Long.MAX_VALUE; // for an origin: a window that still grows is no slow peer
-        boolean onTrial; // asked for what better ones have, to learn its rate
-        long trialEndBytes; // received of it in all
+        long betterAreSlowSinceNanos = Long.MAX_VALUE; // A peer whose window still grows is not yet slow.
+        boolean onTrial; // It is asked for pieces that peers have, to measure its rate.
+        long trialEndBytes; // The trial ends at this total of received bytes.
         long nextTrialNanos;
         int near = -1;
-        boolean sparing; // it gives first copies to all, and wants the others to come from them
+        boolean sparing; // It gives out first copies, and redirects further requests.
         final BitSet placed = new BitSet();
         final ArrayDeque<Placed> placedLately = new ArrayDeque<>();
         final RateLimit limit;
@@ -275,7 +277,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** Pieces for which a source is not asked again until then. */
+    /** Pieces that are not requested from a source again before the given time. */
     private record Placed(long untilNanos, int firstPiece, int pieceCount) {}
 
     private final Pieces shape;
@@ -288,9 +290,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private final BitSet lacking; // wanted and not verified
     private final Map<PeerKey, Peer> peers = new TreeMap<>();
     private final Bans<PeerKey> bans = new Bans<>();
-    /** Who is asked for a piece: one, or two near the end. */
+    /** The open requests for each piece: one, or two in the endgame. */
     private final Map<Integer, List<Claim>> claimed = new HashMap<>();
-    /** Pieces whose bytes are being hashed, and whose copies these are. */
+    /** The pieces that are being hashed, with the source of each copy. */
     private final Map<Integer, List<Peer>> verifying = new HashMap<>();
 
     private long verifyingBytes;
@@ -303,7 +305,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private final long trialBytes;
     private final int secondCopiesAllowed;
     private int secondCopies;
-    private long heldBytes; // pieces asked for or being hashed: what the caller's buffers take
+    private long heldBytes; // Requested or being hashed, so held in the caller's buffers.
     private long verifiedBytes;
     private long startNanos;
     private long lastBlockNanos;
@@ -320,16 +322,16 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private long deadline = Long.MIN_VALUE;
 
     /**
-     * A download that has not begun: it does so with its first input, a {@link Input.Tick} if there are no peers.
+     * Creates a download, which starts with its first input. Send {@link Input.Tick} if there are no peers yet.
      *
      * @param wanted the pieces to fetch
-     * @param verified the pieces already here; others may be among them
+     * @param verified the pieces that are already here, wanted or not
      */
     public Download(Pieces shape, Bitfield wanted, Bitfield verified, Settings settings, RandomGenerator random) {
         this(shape, wanted, verified, settings, RateLimit.none(), random);
     }
 
-    /** @param limit of what is asked for, of all sources; other downloads of the same thread may share it */
+    /** @param limit the total request rate, which other downloads on the same thread may share */
     public Download(
             Pieces shape,
             Bitfield wanted,
@@ -423,7 +425,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         return over ? Long.MAX_VALUE : deadline;
     }
 
-    // ------------------------------------------------------------------------------------- what happened
+    // ------------------------------------------------------------------------------------------------ inputs
 
     private boolean hasPieces(int firstPiece, int pieceCount) {
         return firstPiece >= 0 && pieceCount >= 0 && firstPiece <= shape.count() - pieceCount;
@@ -486,12 +488,12 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
         peer.placed.set(firstPiece, firstPiece + pieceCount);
         peer.placedLately.add(new Placed(nowNanos + PLACED_NANOS, firstPiece, pieceCount));
-        if (peer.placedLately.size() > MAX_PLACED_KEPT) { // more than a file has pieces: it repeats itself
+        if (peer.placedLately.size() > MAX_PLACED_KEPT) { // No file has this many pieces, so the source repeats itself.
             forgetPlaced(peer, peer.placedLately.remove());
         }
     }
 
-    /** What was here before it is told in runs; of a file in tatters only the first ones. */
+    /** Announces the pieces that were already here, in runs. A very fragmented file announces only its first runs. */
     private void tellVerified(PeerKey key) {
         int first = verified.nextSetBit(0);
         for (int told = 0; first >= 0 && told < MAX_RUNS_TOLD; told++) {
@@ -538,7 +540,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** Forgets that a source was asked for a piece; if nobody else is, the piece is open again. */
+    /** Drops a request for a piece, and reopens the piece unless another source is asked for it. */
     private void release(Claim claim, boolean cancel) {
         forget(claim);
         Peer peer = claim.peer;
@@ -550,9 +552,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         peer.owedBytes -= owed;
         heldBytes -= shape.sizeOf(claim.piece);
         int blocks = shape.blockCountOf(claim.piece);
-        duplicateBytes += shape.sizeOf(claim.piece) - owed; // what had come of it is thrown away
+        duplicateBytes += shape.sizeOf(claim.piece) - owed; // The received part is discarded.
         if (cancel) {
-            peer.unaskedBlocks -= claim.missing.cardinality(); // these may be on their way
+            peer.unaskedBlocks -= claim.missing.cardinality(); // These blocks may be in flight.
             for (int done = 0; done < blocks; done += MAX_REQUEST_BLOCKS) {
                 effects.add(
                         new Effect.CancelRequest(peer.key, first + done, Math.min(MAX_REQUEST_BLOCKS, blocks - done)));
@@ -643,7 +645,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 asked = true;
                 release(claim, false);
             }
-            if (gone && peer.has.get(piece)) { // asked again only if it says so again
+            if (gone && peer.has.get(piece)) { // It is asked again only if it announces the piece again.
                 peer.has.clear(piece);
                 peer.hasAll = false;
                 if (peer.sourceClass == SourceClass.PEER) {
@@ -656,7 +658,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** Whose copy has been hashed; null if that was never asked for. */
+    /** Returns the source of a hashed copy, or null if no such copy was being verified. */
     private @Nullable Peer takeVerifying(PeerKey key, int piece) {
         List<Peer> hashed = verifying.getOrDefault(piece, List.of());
         for (Peer peer : hashed) {
@@ -693,7 +695,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** Says whether the piece was not here before. */
+    /** Returns whether the piece is new. */
     private boolean accept(PeerKey key, int piece) {
         Peer from = takeVerifying(key, piece);
         if (from == null) {
@@ -748,7 +750,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    // ---------------------------------------------------------------------------------------- what to do
+    // --------------------------------------------------------------------------------------------- decisions
 
     private void next(long nowNanos) {
         if (lacking.isEmpty()) {
@@ -805,7 +807,8 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private void request(long nowNanos) {
         var order = new ArrayList<Peer>();
         for (Peer peer : peers.values()) {
-            if (peer.score.mayBeAsked(nowNanos) && room(peer, window(peer)) > 0) { // mostly nobody
+            if (peer.score.mayBeAsked(nowNanos)
+                    && room(peer, window(peer)) > 0) { // Most inputs leave no peer with room.
                 order.add(peer);
             }
         }
@@ -823,7 +826,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
     }
 
-    /** What this source is to be spared, or null if it is to be left alone. */
+    /** Returns the pieces not to request from this source, or null to request none at all. */
     private @Nullable BitSet notFrom(Peer peer, long nowNanos) {
         while (!peer.placedLately.isEmpty() && peer.placedLately.getFirst().untilNanos <= nowNanos) {
             forgetPlaced(peer, peer.placedLately.remove());
@@ -899,7 +902,10 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 shape.pieceLength());
     }
 
-    /** Bytes to ask for now, a quarter of the window at least: fewer, longer requests. 0 if that is full, or much waits. */
+    /**
+     * Returns the bytes to request now, or 0 if the window is full or hashing lags. It waits until a quarter of the
+     * window is free, which gives fewer and longer requests.
+     */
     private long room(Peer peer, long window) {
         if (verifyingBytes > settings.maxHeldBytes / VERIFYING_PART) {
             return 0;
@@ -956,8 +962,8 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     }
 
     /**
-     * Nothing is left to ask this source for: may it take over the piece that would come last from somebody slower? A copy
-     * from somebody who still sends is thrown away in part, so there are only a few of those.
+     * Lets an idle source take over the piece that a slower source would deliver last. Duplicating a request to a
+     * source that still sends wastes data, so only a few such requests are allowed.
      */
     private void endgame(Peer peer, BitSet not, long nowNanos) {
         if (nowNanos - peer.lastEndgameNanos < ENDGAME_INTERVAL_NANOS || claimed.isEmpty()) {
@@ -991,21 +997,21 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
         if (slowestNanos > 2 * here + ENDGAME_SLACK_NANOS) {
             if (isStuck(slowest.peer, nowNanos)) {
-                release(slowest, true); // in a crowd it is only its turn that has not come, and would after all
+                release(slowest, true); // In a crowd the request is only queued, and would arrive twice.
             }
             secondCopies++;
             ask(peer, slowest.piece, 1, nowNanos);
         }
     }
 
-    /** Whether it owes something and is silent for longer than it ever was for long; what it sends then comes in vain. */
+    /** Returns whether the source has been silent for much longer than its usual long gaps. */
     private boolean isStuck(Peer peer, long nowNanos) {
         double patience =
                 Math.clamp(4 * peer.score.longGapNanos(), settings.stallNanos / 8.0, settings.stallNanos / 2.0);
         return nowNanos - peer.waitingSinceNanos > patience;
     }
 
-    /** How long until a piece asked for is whole, at its source's present rate. */
+    /** Estimates the time until a requested piece is complete, at its source's current rate. */
     private double expectedNanos(Claim claim, long nowNanos) {
         Peer holder = claim.peer;
         double rate = holder.score.rate(nowNanos);
@@ -1042,7 +1048,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private long nextDeadline(long nowNanos) {
         long at = lastBlockNanos + settings.giveUpNanos;
         if (at <= nowNanos) {
-            at = nowNanos + settings.giveUpNanos; // hashing goes on
+            at = nowNanos + settings.giveUpNanos; // Pieces are still being hashed.
         }
         if (picker.hasOpen() || !claimed.isEmpty()) {
             if (needsPeers) {
@@ -1061,7 +1067,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 } else if (!peer.score.mayBeAsked(nowNanos)) {
                     at = Math.min(at, peer.score.backoffUntilNanos());
                 } else if (peer.has.intersects(lacking)) {
-                    idle = true; // the origin spared, or a piece to take over from somebody slow
+                    idle = true; // It is a spared origin, or may take over from a slow source.
                 }
             }
             if (idle) {

@@ -12,13 +12,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 
 /**
- * Decides which request is answered next: each requester gets the same share of bytes, however many it asks for
- * (start-time fair queueing, Goyal, Vin and Cheng, 1996), each and all together at most the rate that the owner allows, and
- * no more is read from disk at once than the transport is busy with for a short while: what it has can't be withdrawn any more. Queues are bounded: what does not fit is refused.
+ * Decides which request is answered next. Each requester gets the same share of bytes, however many it requests
+ * (start-time fair queueing: Goyal, Vin and Cheng, 1996), within the per-peer and total rate limits. Only as much is
+ * read from disk as the transport can send in a short time, because data that it holds cannot be cancelled. Requests
+ * beyond the bounded queues are refused.
  *
- * <p>Only so many requesters are served at once, the holders of slots: a trickle to everybody would make nobody whole. Who has
- * nothing queued gives its slot up; and when others wait, who has had one longest gives it to who has waited longest
- * (BitTorrent's optimistic unchoke is for newcomers alone; without tit-for-tat every slot is one).
+ * <p>A limited number of requesters hold slots and are served at once, since a trickle to every peer would complete
+ * none. An idle requester loses its slot. When others wait, the oldest holder yields to the longest waiter. There is no
+ * tit-for-tat, so every slot acts like BitTorrent's optimistic unchoke.
  */
 public final class UploadScheduler implements Machine<UploadScheduler.Input, UploadScheduler.Effect> {
     private static final long SENDING_NANOS = 500_000_000L;
@@ -27,24 +28,24 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
     private static final long LEAST_SENDING_BYTES = 1L << 20;
 
     /**
-     * Who takes nothing for so long of what is on its way to it does not read. Somebody slow asks for one piece at a time, and takes 64 KiB
-     * in less.
+     * A requester that reads nothing for this long is dropped. Even a slow one, which asks for one piece at a time,
+     * reads 64 KiB sooner.
      */
     static final long STUCK_NANOS = 30_000_000_000L;
 
     /**
-     * What can be tuned.
+     * Tuning parameters.
      *
-     * @param bytesPerSecond of all uploads together; {@link #UNLIMITED} for no limit
-     * @param bytesPerSecondPerPeer to each requester; {@link #UNLIMITED} for no limit
-     * @param burstBytes that may go out at once after a pause
-     * @param maxQueuedRequests waiting, per requester
-     * @param maxQueuedBytes waiting, per requester
-     * @param maxSendingBytes read and not yet sent, of all together; one request may always be sent
-     * @param maxSendingBytesPerPeer read and not yet sent, per requester; one request may always be sent
-     * @param maxPeers requesters known at once
-     * @param slots requesters served at once
-     * @param slotNanos how long a slot is kept when others wait
+     * @param bytesPerSecond the total rate limit, or {@link #UNLIMITED}
+     * @param bytesPerSecondPerPeer the rate limit per requester, or {@link #UNLIMITED}
+     * @param burstBytes how much may go out at once after a pause
+     * @param maxQueuedRequests the most waiting requests per requester
+     * @param maxQueuedBytes the most waiting bytes per requester
+     * @param maxSendingBytes the most bytes that are read but not yet sent; one request may always be sent
+     * @param maxSendingBytesPerPeer the same limit per requester
+     * @param maxPeers the most requesters known at once
+     * @param slots the most requesters served at once
+     * @param slotNanos how long a slot is kept while others wait
      */
     public record Settings(
             long bytesPerSecond,
@@ -93,7 +94,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         }
     }
 
-    /** What can happen. The driver numbers requests; a number is used once. */
+    /** An event. The driver numbers requests; a number is used once. */
     public sealed interface Input {
         /** A requester asks for bytes, at most 1 GiB. */
         record Requested(PeerKey peer, long request, long bytes) implements Input {
@@ -102,7 +103,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
             }
         }
 
-        /** A requester no longer wants an answer. Too late if it is being sent. */
+        /** A requester no longer wants an answer. This has no effect once it is being sent. */
         record Withdrawn(PeerKey peer, long request) implements Input {}
 
         /** The transport has taken a part of an answer: its requester reads. */
@@ -116,7 +117,10 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         record Tick() implements Input {}
     }
 
-    /** What to do. Each request is sent or refused, unless it is withdrawn or its requester has left or is dropped. */
+    /**
+     * An action for the driver. Each request is sent or refused, unless it is withdrawn or its requester has left or is
+     * dropped.
+     */
     public sealed interface Effect {
         /** Read the bytes and send them, then report {@link Input.Sent}. */
         record Send(PeerKey peer, long request) implements Effect {}
@@ -124,7 +128,10 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         /** Too much is queued: say so to the requester. */
         record Refuse(PeerKey peer, long request) implements Effect {}
 
-        /** It asks and does not read, and is forgotten here: close its streams, and let go of what is on its way to it. */
+        /**
+         * Close the streams of a requester that does not read, and free its pending data. The scheduler has forgotten
+         * it.
+         */
         record Drop(PeerKey peer) implements Effect {}
     }
 
@@ -136,11 +143,11 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         final Map<Long, Long> sending = new HashMap<>();
         long queuedBytes;
         long sendingBytes;
-        long takenNanos; // that it took something, or that something is on its way to it
+        long takenNanos; // When it last read, or when sending to it began.
         final RateLimit limit;
-        long finish; // in virtual bytes: where its last answer ends
+        long finish; // The end of its last answer, in virtual bytes.
         boolean hasSlot;
-        long sinceNanos; // that it has its slot, or waits for one
+        long sinceNanos; // When it got its slot, or began to wait for one.
 
         Requester(PeerKey key, RateLimit limit) {
             this.key = key;
@@ -155,7 +162,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
     private long sendingBytes;
     private final RateLimit limit;
     private int slotsTaken;
-    private double drainedPerNano; // bytes that the transport takes; 0 while not measured
+    private double drainedPerNano; // The transport's measured rate, or 0 if unknown.
     private long drainedSinceNanos;
     private long drainedBytes;
     private long deadline = Long.MAX_VALUE;
@@ -168,7 +175,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
     @Override
     public List<Effect> handle(Input input, long nowNanos) {
         effects.clear();
-        limit.spend(0, nowNanos); // its pause begins with the first input
+        limit.spend(0, nowNanos); // The limiter's idle time starts with the first input.
         switch (input) {
             case Input.Requested(PeerKey peer, long request, long bytes) -> enqueue(peer, request, bytes, nowNanos);
             case Input.Withdrawn(PeerKey peer, long request) -> withdraw(peer, request);
@@ -262,7 +269,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         }
     }
 
-    /** Of all requesters together: what the transport takes in half a second, as far as the owner allows. */
+    /** Returns what the transport sends in half a second, within the configured limit. */
     private long maxSendingBytes() {
         long most = drainedPerNano == 0
                 ? FIRST_SENDING_BYTES
@@ -375,7 +382,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
         }
     }
 
-    /** Who has had its slot longest, or who has waited longest for one. */
+    /** Returns the requester that has held its slot longest, or has waited longest for one. */
     private @Nullable Requester oldest(boolean hasSlot) {
         @Nullable Requester oldest = null;
         for (Requester requester : requesters.values()) {
@@ -390,7 +397,7 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
     /** The requester whose next answer would begin first in virtual time; null if none may begin. */
     private @Nullable Requester next(long nowNanos) {
         @Nullable Requester best = null;
-        @Nullable Requester idle = null; // the best of those to whom nothing is on its way
+        @Nullable Requester idle = null; // The best requester with nothing in flight.
         for (Requester requester : requesters.values()) {
             Waiting waiting = requester.queue.peekFirst();
             if (waiting == null
@@ -411,9 +418,9 @@ public final class UploadScheduler implements Machine<UploadScheduler.Input, Upl
             }
         }
         if (best == null || fits(best, maxSendingBytes())) {
-            return best; // nobody's small request may overtake for ever what is next and large
+            return best; // Small requests must not starve a large one that is next.
         }
-        // Who asks and does not read holds up nobody else.
+        // A requester that does not read must not block the others.
         return idle != null && fits(idle, settings.maxSendingBytes) ? idle : null;
     }
 

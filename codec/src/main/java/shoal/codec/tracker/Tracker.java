@@ -16,8 +16,9 @@ import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Quota;
 
 /**
- * What a tracker knows and answers. A torrent has two groups of peers that cannot reach each other: classic ones, which are known by
- * address and port and expire, and those on WebSockets, which are known by peer id and last as long as their socket.
+ * A tracker's state and responses. A torrent has two groups of peers that cannot reach each other: classic ones, which
+ * are known by address and port and expire, and those on WebSockets, which are known by peer id and last as long as
+ * their socket.
  */
 public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
     public static final int MAX_PEERS_TOLD = 200;
@@ -35,7 +36,7 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
 
     public record Offer(String id, String sdp) {}
 
-    /** The counts are those of the asker's group, but for {@code downloaded}. */
+    /** The counts are those of the requester's group, except {@code downloaded}. */
     public record Counts(int complete, int incomplete, long downloaded) {}
 
     public record Listed(Hash160 peerId, PeerAddress address, boolean own) {}
@@ -79,7 +80,7 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
 
     public record Answered(Client to, Answer answer) implements Effect {}
 
-    /** The peer that an answer is meant for has left, which is nobody's fault. */
+    /** The peer that an answer is meant for has left. This is not an error. */
     public record Undelivered(Client to, Hash160 infoHash) implements Effect {}
 
     public record Scraped(Client to, Map<Hash160, Counts> files) implements Effect {}
@@ -110,9 +111,11 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
         final SampledMap<String, Peer> seeders = new SampledMap<>();
         final SampledMap<String, Peer> takers = new SampledMap<>();
 
-        @Nullable Peer own;
+        @Nullable
+        Peer own;
 
-        @Nullable Peer get(String key) {
+        @Nullable
+        Peer get(String key) {
             Peer seeder = seeders.get(key);
             return seeder != null ? seeder : takers.get(key);
         }
@@ -182,7 +185,7 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
 
     private void announce(Announce announce, long nowNanos) {
         Client client = announce.client;
-        // The key of a classic peer is its address, so nobody can stop or move the entry of another.
+        // The key of a classic peer is its address, so no peer can stop or move the entry of another.
         String key = client.webSocket
                 ? announce.peerId.toLatin1()
                 : client.address.withPort(announce.port).compact();
@@ -285,7 +288,10 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
         }
     }
 
-    /** A taker gets seeders and takers as they are mixed in the swarm. A seeder gets other seeders only where takers are lacking. */
+    /**
+     * A leecher gets seeders and leechers in the swarm's proportion. A seeder gets other seeders only if leechers are
+     * lacking.
+     */
     private List<Peer> choose(Peer asker, int count, boolean ownFirst) {
         Group group = asker.group;
         Predicate<Peer> useful = other -> !other.listed.peerId.equals(asker.listed.peerId)

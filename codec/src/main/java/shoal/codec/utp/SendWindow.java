@@ -7,8 +7,9 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The packets that are sent and not acknowledged: which are lost, and how many more may go. A packet is lost when a later one has arrived
- * and it is overdue (as in RACK, RFC 8985), which tolerates reordering and also finds a lost repetition.
+ * The packets that are sent and not acknowledged: which are lost, and how many more may go. A packet is lost when a
+ * later one has arrived and it is overdue (as in RACK, RFC 8985), which tolerates reordering and also detects a lost
+ * retransmission.
  */
 final class SendWindow {
     /** libutp drops what is further ahead. */
@@ -101,7 +102,8 @@ final class SendWindow {
     }
 
     /** The next lost packet, if it may go now. The first one after a cut of the window always may, since the reader waits for it. */
-    @Nullable Segment repeat(long nowNanos) {
+    @Nullable
+    Segment repeat(long nowNanos) {
         return !lost.isEmpty()
                         && (transmissions == latestAtCut
                                 || hasRoom(lost.first().payload.remaining()))
@@ -121,7 +123,7 @@ final class SendWindow {
         return segment;
     }
 
-    /** Takes what a packet with a plausible ack tells, and returns whether more bytes have arrived. */
+    /** Processes a packet with a plausible ack, and returns whether more bytes have arrived. */
     boolean acknowledge(UtpPacket packet, long nowNanos) {
         long ack = next - 1 - (short) (next - 1 - packet.ack());
         if (ack < oldest - 1) {
@@ -175,7 +177,7 @@ final class SendWindow {
         timeouts = 0;
         timeoutFromNanos = nowNanos;
         long took = nowNanos - segment.sentNanos;
-        // An ack that comes too soon after a repetition is for the first transmission.
+        // An ack that comes too soon after a retransmission is for the first transmission.
         if (segment.order > latestArrived && (segment.transmissions == 1 || took >= leastRoundTripNanos)) {
             latestArrived = segment.order;
             if (segment.transmissions == 1) {

@@ -47,7 +47,7 @@ final class CheckpointTensors implements ModelWriter.Source {
     private record Mapping(List<Safetensors.Tensor> stored, List<Long> shape, Transform transform, Order order) {}
 
     /**
-     * @param ignored tells by a name without prefixes whether the tensor is left out
+     * @param ignored decides by a name without prefixes whether the tensor is left out
      * @param ropeFactors the values of rope_freqs.weight; empty if the model has none
      */
     CheckpointTensors(Safetensors files, Predicate<String> ignored, int headSize, List<Float> ropeFactors) {
@@ -97,7 +97,7 @@ final class CheckpointTensors implements ModelWriter.Source {
                     tensor.file()
                             + " holds a LoRA adapter that is not merged. Merge it into its base model (PEFT's merge_and_unload).");
         }
-        tensor.type(); // refuses quantised weights as such, before their names are missed
+        tensor.type(); // This rejects quantised weights as such, before their names are reported missing.
         Safetensors.Tensor other = unclaimed.put(bare(tensor.name()), tensor);
         if (other != null) {
             throw new MalformedException("tensor " + tensor.name() + " is in both " + other.file() + " and "
@@ -161,7 +161,7 @@ final class CheckpointTensors implements ModelWriter.Source {
         }
     }
 
-    /** Leaves out the unclaimed tensors whose names begin so. */
+    /** Leaves out the unclaimed tensors whose names have this prefix. */
     void drop(String prefix) {
         unclaimed.keySet().removeIf(name -> name.startsWith(prefix));
     }

@@ -82,7 +82,7 @@ final class SentencePieceModel {
         return specialIds;
     }
 
-    /** @param settings tokenizer_config.json, whose "legacy": false drops the space behind special tokens */
+    /** @param settings tokenizer_config.json, whose "legacy": false drops the space after special tokens */
     TextPipeline pipeline(JsonValue settings) {
         Spaces prefixed = settings.get("legacy").flag(true) ? Spaces.PREPEND : Spaces.METASPACE_FIRST;
         return new TextPipeline(

@@ -48,7 +48,7 @@ record TextPipeline(String pre, boolean nfc, boolean ignoreMerges, Spaces spaces
                 + digits + SYMBOLS + "[\\r\\n/]*|\\s*[\\r\\n]+" + BLANKS;
     }
 
-    /** The pipeline of vocab.json and merges.txt, which only the class in tokenizer_config.json tells. */
+    /** The pipeline of vocab.json and merges.txt, which only the class in tokenizer_config.json determines. */
     static TextPipeline ofClass(JsonValue settings) {
         if (settings.get("add_prefix_space").flag(false)) {
             throw settings.get("add_prefix_space").unsupported("only false for byte-level BPE");

@@ -32,8 +32,9 @@ import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 
 /**
- * A bounded set of a stage's experts in memory of its own, and the threads that fill it. Experts that a token waits for come first, then
- * the guesses for the next layers, then what is pinned or announced. It owns its source; close it after the stage. Safe for several threads.
+ * A bounded cache of a stage's experts, with the threads that fill it. Experts that a token waits for load first, then
+ * those predicted for the next layers, then pinned and announced ones. The cache owns its source, and must be closed
+ * after the stage. It is thread-safe.
  */
 public final class ExpertCache implements ExpertPaging, AutoCloseable {
     /** A disk or a network reaches its rate only with several reads under way. */
@@ -167,7 +168,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
                 .toList());
     }
 
-    /** Shows an expert to a reader if it is in memory. That counts as no use. */
+    /** Passes an expert to a reader if it is in memory. That does not count as a use. */
     public boolean readResident(ExpertId id, Consumer<ExpertBuffer> reader) {
         CachedExpert expert = at(id);
         if (!locked(() -> !closed && expert.state == State.READY && ++expert.holds > 0)) {
@@ -200,8 +201,8 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     }
 
     /**
-     * Fetches experts that a prompt will probably need, the likeliest first, in place of those of the last call. Experts of other layers are
-     * passed over. They take half of the slots at most, since running answers need the others.
+     * Fetches experts that a prompt will probably need, the likeliest first, in place of those of the last call.
+     * Experts of other layers are ignored. They take half of the slots at most, since running answers need the others.
      *
      * @return how many are not in memory yet
      */
@@ -275,12 +276,14 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
         return result;
     }
 
-    /** From now on no other node computes an expert: this one signs its results, and would answer for the other's lie. */
+    /**
+     * Turns remote computation off, because this node signs its results and would be blamed for another node's error.
+     */
     public void computeAllHere() {
         computesAllHere = true;
     }
 
-    /** Runs a batch on this thread, and tells a watcher of its long waits. */
+    /** Runs a batch on this thread, and reports its long waits to the watcher. */
     public void watching(@Nullable LateExperts watcher, Runnable batch) {
         watchers.set(watcher);
         try {

@@ -15,9 +15,9 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * Who computes SHA-256 of blocks here. The native ways that this processor has are compared with the JDK's answers and timed once,
- * in a few milliseconds, and the fastest is taken. Without them the Vector API is taken where it is known to be faster than the JDK:
- * with 512-bit vectors, or with 256-bit ones where the processor has no instructions of its own for SHA-256.
+ * Chooses the SHA-256 implementation for blocks. The native variants that this processor supports are checked and timed
+ * once, in a few milliseconds, and the fastest wins. Without them, the Vector API is used where it is known to beat the
+ * JDK: with 512-bit vectors, or with 256-bit vectors on a processor without SHA instructions.
  */
 public final class BlockHashers {
     private static final int TRIAL_BLOCKS = 32;
@@ -27,9 +27,9 @@ public final class BlockHashers {
     private BlockHashers() {}
 
     /**
-     * The one that is used, and why, for a reader.
+     * The chosen implementation.
      *
-     * @param reason what was measured, and why what might be faster is not used
+     * @param reason what was measured, and why a possibly faster one is not used
      */
     public record Choice(BlockHasher hasher, String reason) {}
 
@@ -125,7 +125,7 @@ public final class BlockHashers {
         return Math.max(1, best);
     }
 
-    /** Compares with what the JDK makes of the same blocks; null if all is right. */
+    /** Compares the hasher with the JDK's result. Returns the fault, or null if there is none. */
     static @Nullable String whyWrong(BlockHasher hasher) {
         try {
             return Trial.hashBy(hasher).equals(Trial.EXPECTED)
@@ -137,8 +137,8 @@ public final class BlockHashers {
     }
 
     /**
-     * Enough blocks to use every lane, some idle lanes, and a short block. Few bytes, since the blocks overlap, and a known answer: a JVM that
-     * has just started takes long for such things.
+     * Enough blocks to use every lane, some idle lanes, and a short block. The blocks overlap and the answer is
+     * precomputed, because a cold JVM would be slow to hash more.
      */
     static final class Trial {
         /** The hash of all hashes; a test compares it with the JDK. */
@@ -189,7 +189,7 @@ public final class BlockHashers {
         return all;
     }
 
-    /** Why BLAKE3 is computed as it is: the provider's name. */
+    /** Returns the name of the BLAKE3 implementation. */
     public static String blake3Provider() {
         return chunkHasher().name();
     }
@@ -221,7 +221,7 @@ public final class BlockHashers {
         return ModuleLayer.boot().findModule("jdk.incubator.vector").isPresent();
     }
 
-    /** As far as the system tells; where it does not, the JDK is taken to use them. */
+    /** Asks the operating system. If it does not say, the JDK is assumed to use SHA instructions. */
     private static boolean hasShaInstructions() {
         try {
             String text = Files.readString(CPU_INFO, StandardCharsets.ISO_8859_1);
@@ -231,7 +231,7 @@ public final class BlockHashers {
         }
     }
 
-    /** Touches the vector module; loaded once it is known to be there. */
+    /** This class needs the vector module, so it is loaded only once that is known to be present. */
     private static final class VectorStart {
         static int lanes() {
             try {

@@ -7,7 +7,9 @@ import java.util.function.IntUnaryOperator;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Operations that read or write what a sequence remembers. Each names a part by its index in {@link CacheShape#parts}. */
+/**
+ * Operations that read or write a sequence's cached state. Each names a part by its index in {@link CacheShape#parts}.
+ */
 public sealed interface CacheOp extends Op.Described {
     /** Reads the rows of earlier tokens. Its state is a ring of the last n rows, in which position p has row p mod n. */
     sealed interface WithHistory extends CacheOp {
@@ -47,7 +49,7 @@ public sealed interface CacheOp extends Op.Described {
      * @param bias (ratio, values), added to the scores by the place in the block
      */
     record Compress(int part, Slot in, float @Nullable [] bias, int ratio, Slot out) implements WithHistory {
-        /** Tokens that have a say in a block. */
+        /** Returns how many tokens contribute to a block. */
         public int reach() {
             return in.width() == 4 * out.width() ? 2 * ratio : ratio;
         }

@@ -9,12 +9,13 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 
 /**
- * Keys and values of some of a sequence's positions, from the beginning of a page on, copied out of a stage to be taken up by another
- * one with the same layers, on this machine or elsewhere. Memory is the caller's.
+ * Keys and values of some of a sequence's positions, from the beginning of a page on, copied out of a stage to be
+ * restored by another one with the same layers, on this machine or elsewhere. The caller owns the memory.
  *
- * <p>{@link #sealed} has {@link #HEADER_BYTES}, then layer after layer its pages in order. Of a page the keys of all heads, then their
- * values, as {@link shoal.bridge.kernel.host.HostSequence} has them; behind the last position all is 0. Header, little-endian, 32 bits
- * each: {@code SKV1}, the cache type's ordinal, layers, KV heads, head size, positions, CRC-32C of what follows, first position.
+ * <p>{@link #sealed} has {@link #HEADER_BYTES}, then layer after layer its pages in order. Of a page the keys of all
+ * heads, then their values, as {@link shoal.bridge.kernel.host.HostSequence} has them; after the last position all is
+ * 0. Header, little-endian, 32 bits each: {@code SKV1}, the cache type's ordinal, layers, KV heads, head size,
+ * positions, CRC-32C of what follows, first position.
  */
 public final class KeyValuePages {
     public static final int HEADER_BYTES = 32;
@@ -49,10 +50,10 @@ public final class KeyValuePages {
     }
 
     /**
-     * In memory of the caller's, to be filled.
+     * Wraps the caller's memory, to be filled.
      *
-     * @param whole {@link #sealedBytes} of it
-     * @param first position, the first of a page
+     * @param whole a segment of {@link #sealedBytes}
+     * @param first the first position, which must start a page
      */
     public static KeyValuePages in(MemorySegment whole, CacheShape shape, int first, int positions) {
         requirePageStart(first);
@@ -70,11 +71,11 @@ public final class KeyValuePages {
     }
 
     /**
-     * What another machine has {@link #sealed}; not copied.
+     * Wraps pages that another machine has {@link #sealed}, without copying.
      *
-     * @param expected of the stage that is to take it up
-     * @param mostPositions that its sequence has room for
-     * @throws MalformedException if it is something else, naming what was found and what is allowed
+     * @param expected the cache shape of the receiving stage
+     * @param mostPositions the capacity of its sequence
+     * @throws MalformedException if the data does not match, naming what was found and what is allowed
      */
     public static KeyValuePages read(MemorySegment sealed, CacheShape expected, int mostPositions) {
         if (sealed.byteSize() < HEADER_BYTES) {
@@ -164,7 +165,10 @@ public final class KeyValuePages {
         Bounds.requireRange("positions to copy", (long) first + positions, 0, length);
     }
 
-    /** @throws IllegalArgumentException if they are not for a sequence of that kind, do not go on where it ends, or it is too small */
+    /**
+     * @throws IllegalArgumentException if they are not for a sequence of that kind, do not start where it ends, or it
+     *     is too small
+     */
     public void requireRoomIn(CacheShape held, int length, int capacity) {
         requireShape(held);
         Bounds.requireRange("positions that are there already", length, first, first);
@@ -177,7 +181,10 @@ public final class KeyValuePages {
         }
     }
 
-    /** Writes 0 behind the last position, where a page may have what others left. Whoever copies pages here asks for it. */
+    /**
+     * Zeroes the rest of the last page, which may hold another sequence's data. Code that copies pages in must call
+     * this.
+     */
     public void clearBehind() {
         for (int i = 0; i < shape.parts().size(); i++) {
             if (shape.part(i).pool() == CachePart.Pool.PAGES) {
@@ -186,7 +193,10 @@ public final class KeyValuePages {
         }
     }
 
-    /** All of it behind its header, to be sent. Only of what was {@link #allocate}d and filled, or {@link #read}. */
+    /**
+     * Returns the header and the pages, ready to be sent. The pages must have been {@link #allocate}d and filled, or
+     * {@link #read}.
+     */
     public MemorySegment sealed() {
         if (whole.byteSize() == bytes.byteSize()) {
             throw new IllegalStateException("some layers of other pages have no header of their own");

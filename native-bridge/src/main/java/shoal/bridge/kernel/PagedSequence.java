@@ -23,7 +23,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
     /**
      * Consecutive positions that update one state block.
      *
-     * @param from the state before them, null for zeros; it is the same block as {@code to} unless somebody else holds it
+     * @param from the state before them, null for zeros; it is the same block as {@code to} unless that block is shared
      */
     public record StateRun<B>(int first, int end, @Nullable B from, B to) {}
 

@@ -10,7 +10,7 @@ import java.util.function.UnaryOperator;
 public final class ProgramCut {
     private final StageProgram program;
 
-    /** Entry i: slots that operation i of the body, or one behind it, reads before they are overwritten. */
+    /** Entry i: slots that operation i of the body, or a later one, reads before they are overwritten. */
     private final List<BitSet> liveBefore = new ArrayList<>();
 
     public ProgramCut(StageProgram program) {
@@ -41,7 +41,7 @@ public final class ProgramCut {
 
     /**
      * @param layers before the place, 1 up to one less than the program has
-     * @throws IllegalArgumentException if more than one slot is needed behind it
+     * @throws IllegalArgumentException if more than one slot is needed after it
      */
     public Place placeBehind(int layers) {
         List<Slot> carried = carriedInto(layers);
@@ -64,7 +64,7 @@ public final class ProgramCut {
                 : program.layerStarts().get(layer);
     }
 
-    /** The slots that a layer and those behind it need of the earlier ones. */
+    /** The slots that a layer and later ones need of the earlier ones. */
     public List<Slot> carriedInto(int layer) {
         return liveAt(start(layer));
     }
@@ -90,7 +90,7 @@ public final class ProgramCut {
         };
     }
 
-    /** The slots that an operation of the body and those behind it need of the earlier ones. */
+    /** The slots that an operation of the body and later ones need of the earlier ones. */
     public List<Slot> liveAt(int operation) {
         return liveBefore.get(operation).stream().mapToObj(program.slots()::get).toList();
     }

@@ -6,7 +6,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 
-/** Operations on each token's row by itself. Whole numbers travel in slots as floats, which are exact up to 2^24. */
+/** Operations on each token's row by itself. Integers travel in slots as floats, which are exact up to 2^24. */
 public sealed interface RowOp extends Op.Described {
     /** Run r of a {@link Gather} takes width values from column first + r * stride on. A stride of 0 repeats them. */
     record Columns(Slot slot, int first, int stride, int width) {

@@ -10,7 +10,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 
-/** A stage whose layers are spread over several kernels. Activations between them lie outside the heap, in memory that this owns. */
+/**
+ * A stage whose layers are spread over several kernels. Activations between them lie outside the heap, in memory that
+ * this stage owns.
+ */
 final class SplitStage implements CompiledStage {
     private final List<Part> parts;
     private final CacheShape shape;
@@ -203,7 +206,7 @@ final class SplitStage implements CompiledStage {
         }
     }
 
-    /** Room for what a part hands on. */
+    /** Returns the buffer for a part's output. */
     private MemorySegment room(int part, int tokens) {
         long bytes = (long) tokens * parts.get(part).program().output().width() * Float.BYTES;
         if (between[part].byteSize() < bytes) {

@@ -84,7 +84,7 @@ final class Blueprint {
         }
     }
 
-    /** Adds a layer behind the last one that guesses the token after the next. */
+    /** Adds a layer after the last one, which drafts the token after the next. */
     void draftBlock(IntConsumer action) {
         number("block_count", recipe.layers() + 1);
         number("nextn_predict_layers", 1);

@@ -9,12 +9,13 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * Which tensor gets which type in a file of a {@link FileType}: llama.cpp's rule for files quantised without an importance matrix
- * (src/llama-quant.cpp, llama_tensor_get_type, v0.9.0). What matters most to quality gets more bits: the output matrix, and in the
- * types _M and _L values and feed-forward outputs of some layers. Vectors, norms, convolutions, the experts' gates and BERT's tables of
- * positions and token types stay as they are. IQ1 to IQ3 follow the rule with an importance matrix, which all but IQ3_S require.
+ * Which tensor gets which type in a file of a {@link FileType}: llama.cpp's rule for files quantised without an
+ * importance matrix (src/llama-quant.cpp, llama_tensor_get_type, v0.9.0). What matters most to quality gets more bits:
+ * the output matrix, and in the types _M and _L values and feed-forward outputs of some layers. Vectors, norms,
+ * convolutions, the experts' gates and BERT's tables of positions and token types stay as they are. IQ1 to IQ3 follow
+ * the rule with an importance matrix, which all but IQ3_S require.
  *
- * <p>Counts layers as it goes: ask once per tensor, in the order of {@link #ordered}.
+ * <p>It counts layers as it goes, so call it once per tensor, in the order of {@link #ordered}.
  */
 final class Mixture {
     private static final Pattern LAYER = Pattern.compile("blk\\.([0-9]{1,9})\\..*");
@@ -175,7 +176,7 @@ final class Mixture {
             default -> usual;
         };
         if (llama70b && (found == GgmlType.Q3_K || found == GgmlType.Q4_K)) {
-            found = GgmlType.Q5_K; // shared by eight query heads there
+            found = GgmlType.Q5_K; // Eight query heads share it there.
         }
         return experts == EXPERTS_OF_MIXTRAL ? GgmlType.Q8_0 : found;
     }
@@ -210,7 +211,7 @@ final class Mixture {
         };
     }
 
-    /** The first and the last eighth, and every third between. */
+    /** Selects the first and last eighth of the layers, and every third in between. */
     private static boolean getsMore(int index, int count) {
         return index < count / 8 || index >= 7 * count / 8 || (index - count / 8) % 3 == 2;
     }

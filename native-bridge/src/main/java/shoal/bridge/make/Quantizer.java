@@ -8,8 +8,9 @@ import java.util.Set;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Floats to the blocks of a type, bit for bit as llama.cpp v0.5.0 does it without an importance matrix (ggml-quants.c, the functions
- * quantize_row_*_ref): every sum in its order, in floats. One object per thread: it keeps scratch.
+ * Quantises floats into the blocks of a type, bit for bit as llama.cpp v0.5.0 does without an importance matrix
+ * (ggml-quants.c, quantize_row_*_ref). Every sum has the same order and precision. An instance has scratch buffers, so
+ * each thread needs its own.
  */
 final class Quantizer {
     private static final ValueLayout.OfShort SHORT =
@@ -33,7 +34,7 @@ final class Quantizer {
             GgmlType.Q5_K,
             GgmlType.Q6_K);
 
-    /** Values below are a block of zeros (ggml-quants.c, GROUP_MAX_EPS). */
+    /** A block whose values are below this is all zeros (ggml-quants.c, GROUP_MAX_EPS). */
     private static final float NOTHING = 1e-15f;
 
     /** The sixteen values of IQ4_NL (ggml-common.h, kvalues_iq4nl). */
@@ -53,7 +54,7 @@ final class Quantizer {
         return TYPES.contains(type);
     }
 
-    /** Whole blocks, from x[from] on, to the bytes from an offset on. */
+    /** Quantises whole blocks, starting at x[from], into the output at an offset. */
     void quantise(GgmlType type, float[] x, int from, int count, MemorySegment out, long offset) {
         long at = offset;
         for (int i = from; i < from + count; i += type.blockValues(), at += type.blockBytes()) {
@@ -95,7 +96,7 @@ final class Quantizer {
         }
     }
 
-    /** Levels -limit .. limit - 1; the largest value by size is the level -limit. */
+    /** Uses the levels -limit .. limit - 1. The value of the largest magnitude gets the level -limit. */
     private void signed(float[] x, int from, int limit, MemorySegment out, long at) {
         float extreme = x[from + extreme(x, from, BLOCK)];
         float scale = extreme / -limit;
@@ -149,7 +150,7 @@ final class Quantizer {
             float best = 0;
             for (int step = 0;
                     step <= 15;
-                    step++) { // first as it comes, then with the outermost value -7..7 further in
+                    step++) { // The plain scale is tried first, then with the extreme value shifted by -7..7.
                 float inverse = step == 0 ? 1 / (-extreme / UNEVEN[0]) : (step - 8 + UNEVEN[0]) / extreme;
                 float products = 0;
                 float squares = 0;
@@ -401,7 +402,7 @@ final class Quantizer {
         return scale;
     }
 
-    /** Where the largest value by size stands; the first of several. */
+    /** Returns the index of the first value with the largest magnitude. */
     private static int extreme(float[] x, int from, int count) {
         float largest = 0;
         int found = 0;

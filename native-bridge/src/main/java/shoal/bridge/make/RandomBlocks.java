@@ -20,13 +20,14 @@ public final class RandomBlocks {
     private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     static final ValueLayout.OfFloat FLOAT = ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final int PROBED_BLOCKS = 256;
-    private static final float UNIFORM = (float) Math.sqrt(3); // of a uniform number in -1..1, over its deviation
+    private static final float UNIFORM =
+            (float) Math.sqrt(3); // The bound of a uniform distribution, divided by its deviation.
 
     /**
      * Where a block's outer scale stands.
      *
      * @param scaleAt an F16
-     * @param constantAt an F16 behind which a constant is added or taken away, -1 for none
+     * @param constantAt the offset of the F16 that scales the block's constant, -1 for none
      * @param constantFactor times the scale, so that the mean is 0
      */
     private record Scales(int scaleAt, int constantAt, float constantFactor) {}
@@ -142,7 +143,7 @@ public final class RandomBlocks {
         for (int i = 0; i < PROBED_BLOCKS; i++) {
             long at = (long) i * type.blockBytes();
             if (scales == null) {
-                bytes.set(ValueLayout.JAVA_BYTE, at, (byte) 127); // MXFP4: two to the power of 0
+                bytes.set(ValueLayout.JAVA_BYTE, at, (byte) 127); // In MXFP4 this is the scale 2^0.
             } else {
                 setScales(type, bytes, at, scales, 1f);
             }

@@ -14,14 +14,14 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * The measures of a model that can be made of random weights: those of a model that people use, or tiny ones of its family.
+ * The dimensions of a model that can be made of random weights: those of a published model, or tiny ones of its family.
  *
  * @param name such as {@code llama-1b}
- * @param headSize of queries, keys and values
- * @param feedForward of one expert if there are experts
+ * @param headSize the size of queries, keys and values
+ * @param feedForward the feed-forward width, of one expert if there are experts
  * @param experts 0 for none
- * @param sharedFeedForward of the expert that every token goes through, 0 for none
- * @param tied the embedding is the output matrix too
+ * @param sharedFeedForward the width of the shared expert, 0 for none
+ * @param tied whether the embedding is also the output matrix
  */
 public record Recipe(
         String name,
@@ -115,7 +115,7 @@ public record Recipe(
         private final @Nullable String words;
         private final Set<Trait> traits;
 
-        /** @param words the pattern of its byte pairs, null for SentencePiece */
+        /** @param words the BPE pre-tokenizer's name, or null for SentencePiece */
         Family(String architecture, @Nullable String words, Trait... traits) {
             this.architecture = architecture;
             this.words = words;
@@ -220,13 +220,13 @@ public record Recipe(
             mixture("granitemoe-1b", Family.GRANITEMOE, 24, 16, 8, 64, 512, 32, 8, 0),
             mixture("llama4-1b", Family.LLAMA4, 8, 10, 2, 128, 2048, 16, 1, 2048));
 
-    /** All: those named after models, then a tiny one of each family. */
+    /** Returns the recipes named after models, then a tiny one of each family. */
     public static List<Recipe> all() {
         Stream<Recipe> tiny = Arrays.stream(Family.values()).flatMap(Recipe::tiny);
         return Stream.concat(NAMED.stream(), tiny).toList();
     }
 
-    /** @throws IllegalArgumentException naming those there are */
+    /** @throws IllegalArgumentException for an unknown name, with the list of names */
     public static Recipe of(String name) {
         return all().stream()
                 .filter(recipe -> recipe.name.equals(name))

@@ -23,8 +23,8 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * Owns the mapping of one GGUF: a whole model, a shard, a vocabulary file, a sparse file with some pieces of a model, or all files
- * of a set that llama.cpp split. Close after the stages on it are closed.
+ * Owns the mapping of one GGUF: a whole model, a shard, a vocabulary file, a sparse file with some pieces of a model,
+ * or all files of a set that llama.cpp split. Close it only after its stages are closed.
  */
 public final class ModelFile implements TensorSource, AutoCloseable {
     private final Arena arena;
@@ -129,13 +129,16 @@ public final class ModelFile implements TensorSource, AutoCloseable {
         }
     }
 
-    /** Whether something lies there that is neither file nor folder. It can't be mapped, and a new file would take its place. */
+    /**
+     * Returns whether the path is neither a file nor a folder. Such a thing cannot be mapped, and a new file would
+     * replace it.
+     */
     public static boolean isDeviceOrPipe(Path path) {
         return Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
     }
 
     private static MemorySegment map(Path file, Arena arena) throws IOException {
-        if (isDeviceOrPipe(file)) { // to open a pipe would wait for who writes
+        if (isDeviceOrPipe(file)) { // Opening a pipe would block until a writer appears.
             throw new IOException(file + " is a device or a pipe, which can't be mapped; save it as a file first");
         }
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
@@ -192,9 +195,9 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     }
 
     /**
-     * From now on {@link #settle} has these tensors come to memory in large pages, if they did not.
+     * Registers the tensors that {@link #settle} will reload in huge pages. It does nothing for a split set.
      *
-     * @param path where the file lies now, it may be moved; of a set of files nothing is done
+     * @param path the file's current path, since it may have moved
      */
     public void willSettle(Path path, List<TensorInfo> tensors) {
         var blocks = new BitSet();
@@ -214,7 +217,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
         return settling != null && settling.isDue(nowNanos);
     }
 
-    /** Brings tensors to memory in large pages for so many nanoseconds; on one thread, while nobody closes this. */
+    /** Reloads tensors in huge pages for up to this long. Call it on one thread, and never during close. */
     public void settle(long budgetNanos) {
         if (settling != null) {
             settling.step(budgetNanos);
@@ -227,8 +230,8 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     }
 
     /**
-     * How many bytes of it this process has seen in pages of 2 MiB until now: nearly all once every tensor was read, if its system and
-     * the way the file came to memory allow them; 0 where the system does not tell.
+     * Returns how many bytes this process has mapped in 2 MiB pages, or 0 if the system does not report it. Under good
+     * conditions that is nearly all, once every tensor has been read.
      */
     public long largePageBytes() {
         return mapped.stream().mapToLong(LargePages::seen).sum();

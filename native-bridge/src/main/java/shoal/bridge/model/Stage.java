@@ -17,8 +17,9 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
 /**
- * A range of a model's layers, ready to run. Opened by {@link shoal.bridge.model.arch.Architectures}; the tensor source and the
- * kernels must outlive it. Batches run one at a time, further callers wait; a sequence is used by one caller at a time.
+ * A range of a model's layers, ready to run. {@link shoal.bridge.model.arch.Architectures} opens it, and the tensor
+ * source and the kernels must outlive it. Batches run one at a time, so further callers wait. A sequence may be used by
+ * only one caller at a time.
  */
 public final class Stage implements AutoCloseable {
     private static final ValueLayout.OfInt BITS = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
@@ -48,7 +49,7 @@ public final class Stage implements AutoCloseable {
         public static final Extras NONE = new Extras(() -> null, List.of());
     }
 
-    /** @param source the weights, to be looked at again if results are no numbers */
+    /** @param source the weights, which are scanned for damage if a result is not finite */
     public Stage(
             ModelConfig config,
             LayerRange range,
@@ -102,7 +103,10 @@ public final class Stage implements AutoCloseable {
         layersHere = source.isWhole() ? range.count() : 0;
     }
 
-    /** So many of its first layers are here; with the last one all else too. For who opens the stage. */
+    /**
+     * Records how many of the first layers have arrived. The last layer implies all other tensors. The stage's loader
+     * calls this.
+     */
     public void arrived(int layers) {
         layersHere = layers;
     }
@@ -130,12 +134,12 @@ public final class Stage implements AutoCloseable {
         return range;
     }
 
-    /** Takes token ids rather than activations. */
+    /** Returns whether the stage takes token ids rather than activations. */
     public boolean isFirst() {
         return range.first() == 0;
     }
 
-    /** Gives logits rather than activations. */
+    /** Returns whether the stage produces logits rather than activations. */
     public boolean isLast() {
         return range.last() >= config.layers() - 1;
     }
@@ -164,9 +168,9 @@ public final class Stage implements AutoCloseable {
     }
 
     /**
-     * The block with which a last stage's model guesses the token after next, or null. This stage owns it, and compiles it at the first
-     * call. Its input at a position is the final state of the position before (zeros at 0), then the id of the token there. It may run
-     * once all layers are here.
+     * Returns the last stage's multi-token prediction block, which drafts the token after next, or null. This stage
+     * owns it, and compiles it on the first call. Its input at a position is the previous position's state (zeros at
+     * 0), followed by the token id. It may run once all layers have arrived.
      */
     public synchronized @Nullable Stage draftBlock() {
         if (!draftAsked) {
@@ -176,7 +180,10 @@ public final class Stage implements AutoCloseable {
         return draftBlock;
     }
 
-    /** What the file holds and this stage does not use, for the user. Among a model's stages only one tells each thing. */
+    /**
+     * Returns notes for the user on what the file holds and this stage ignores. Only one of a model's stages reports
+     * each.
+     */
     public List<String> passedOver() {
         return extras.passedOver();
     }
@@ -201,12 +208,12 @@ public final class Stage implements AutoCloseable {
         return bytes;
     }
 
-    /** How many of a row's highest logits it picks by itself, at most; 0 if it gives whole rows alone. */
+    /** Returns the largest top-k that the stage can select by itself, or 0 if it returns only whole rows of logits. */
     public int mostPicks() {
         return isLast() ? compiled.mostPicks() : 0;
     }
 
-    /** Which layers run where, if that is not all on what was asked for first; else empty. */
+    /** Describes which layers run on which device, or is empty if all run on the requested one. */
     public String placement() {
         return compiled.placement();
     }
@@ -216,12 +223,12 @@ public final class Stage implements AutoCloseable {
         return compiled.runExpert(mixture, expert, inputs);
     }
 
-    /** Keys and values of a new sequence, empty; the caller closes it. */
+    /** Opens an empty KV cache for a new sequence. The caller closes it. */
     public SequenceMemory openSequence() {
         return compiled.openSequence(contextLength);
     }
 
-    /** Pages of keys and values that its open sequences hold; one that several share counts once. */
+    /** Returns the KV pages that the open sequences hold. A shared page counts once. */
     public int pagesInUse() {
         return compiled.pagesInUse();
     }
@@ -232,11 +239,12 @@ public final class Stage implements AutoCloseable {
     }
 
     /**
-     * Runs a batch. output: {@link #outputBytes} of the caller's, filled with rows of activations, or by a last stage with the wanted
-     * rows of logits, whole or as {@link TopLogits}; F32 little-endian.
+     * Runs a batch.
      *
-     * @throws IllegalArgumentException past the context length, naming both numbers, and if anything does not fit
-     * @throws MalformedException if a result is no finite number, naming the cause
+     * @param output the caller's buffer of {@link #outputBytes}. It receives rows of activations or, from a last stage,
+     *     the wanted rows of logits, whole or as {@link TopLogits}. Values are little-endian F32.
+     * @throws IllegalArgumentException if the batch exceeds the context length or does not fit the stage
+     * @throws MalformedException if a result is not finite; the message names the cause
      */
     public void run(Batch batch, MemorySegment output) {
         if (source.hasUnreadVectors(range.last())) {
@@ -262,7 +270,7 @@ public final class Stage implements AutoCloseable {
         }
     }
 
-    /** A batch that waits for layers. Used by one thread at a time. */
+    /** A batch that waits for layers to arrive. Only one thread may use it at a time. */
     public final class Waiting {
         private final MemorySegment output;
         private final long outputBytes;
@@ -288,12 +296,12 @@ public final class Stage implements AutoCloseable {
             return paused.layers();
         }
 
-        /** Whether all are, and the output is filled. */
+        /** Returns whether all layers are computed and the output is filled. */
         public boolean isDone() {
             return paused.layers() == range.count();
         }
 
-        /** Computes on until so many of the first layers are done; fails as {@link Stage#run}. */
+        /** Continues until this many of the first layers are done. It fails as {@link Stage#run} does. */
         public void goOn(int layers) {
             try {
                 paused.goOn(layers);
@@ -311,10 +319,10 @@ public final class Stage implements AutoCloseable {
     }
 
     /**
-     * Runs a batch as far as the layers that are here reach, at least one. Batches that begin one after another must go through each
-     * layer in that order. The batch's input is not needed any more then, its output is.
+     * Runs a batch through the layers that have arrived, at least one. Batches must pass each layer in the order in
+     * which they began. Afterwards the input may be reused, but the output must stay valid.
      *
-     * @param layers how many are computed now
+     * @param layers how many layers to compute now
      */
     public Waiting begin(Batch batch, MemorySegment output, int layers) {
         return new Waiting(batch, output, layers);
@@ -348,7 +356,7 @@ public final class Stage implements AutoCloseable {
                 || isFinite(values, (long) Float.BYTES * inputWidth * batch.tokenCount());
     }
 
-    /** @param layers how many of the first ones were to be computed: their weights are here */
+    /** @param layers how many of the first layers were computed, and so have their weights here */
     private MalformedException notFinite(SequenceMemory cache, boolean cameIn, int layers) {
         if (cameIn) {
             // Every stage checks its own results, so damaged weights would have been reported there.

@@ -75,7 +75,7 @@ public final class Weights {
         return prepare(name, all, columns, List.of((long) columns, (long) rows, (long) experts));
     }
 
-    /** An F32 vector, for a program: while the tensor still comes, it is filled later. */
+    /** An F32 vector, for a program: if the tensor has not arrived yet, it is filled later. */
     public float[] vector(String name, int size) {
         return vector(name, List.of((long) size));
     }
@@ -125,7 +125,7 @@ public final class Weights {
         return tensor.elementCount() == rows * columns ? tensor.dimensions() : List.of(columns, rows);
     }
 
-    /** As {@link #vector}, for a table (rows, columns) of whole numbers from 0 to below a bound. */
+    /** As {@link #vector}, for a table (rows, columns) of integers from 0 to below a bound. */
     public float[] indices(String name, int rows, int columns, int bound) {
         TensorInfo tensor = checked(name, List.of((long) columns, (long) rows));
         if (tensor.type() != GgmlType.I32) {
@@ -184,7 +184,7 @@ public final class Weights {
         }
     }
 
-    /** As {@link #vector}, null if there is no such tensor; where another layer has it, it is missing. */
+    /** As {@link #vector}, but returns null if there is no such tensor. It is an error if only other layers have it. */
     public float @Nullable [] optionalVector(String name, int size) {
         return isExpected(name) ? vector(name, size) : null;
     }

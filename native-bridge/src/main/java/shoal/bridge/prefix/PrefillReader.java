@@ -19,7 +19,7 @@ import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.codec.prefix.PrefillMessage;
 
-/** Reads a prompt for another machine, and hands out each layer's keys and values as soon as that layer is computed. */
+/** Prefills a prompt for another machine, and emits each layer's keys and values as soon as that layer is computed. */
 public final class PrefillReader implements AutoCloseable {
     /** A measurement computes at most so many tokens. */
     public static final int MOST_MEASURED = 128;
@@ -51,8 +51,8 @@ public final class PrefillReader implements AutoCloseable {
     }
 
     /**
-     * The one way in which both machines are measured. Batches are timed until they stop getting faster, since the first ones wait for
-     * the disk and the JIT compiler.
+     * Measures prefill speed, in the same way on both machines. Batches are timed until they stop getting faster, since
+     * the first ones wait for the disk and the JIT compiler.
      *
      * @param readUpTo computes the next batch, which ends at this length
      */

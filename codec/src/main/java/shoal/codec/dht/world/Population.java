@@ -54,7 +54,7 @@ public final class Population {
     /**
      * Lets the nodes join within two minutes, and then has a tenth as many records announced.
      *
-     * @param lies a fifth of the nodes tell these in turn, from their first moment on; none for an honest network
+     * @param lies the attacks that a fifth of the nodes use in turn, from the start; empty for an honest network
      */
     public Population(long seed, int size, List<Liars.Lie> lies) {
         simulation = Simulation.of(seed).loss(0.01).delayMillis(10, 100);
@@ -75,9 +75,9 @@ public final class Population {
     }
 
     /**
-     * Has honest nodes, chosen by chance, look for the records of living providers, evenly over the duration.
+     * Has honest nodes, chosen at random, look for the records of living providers, evenly over the duration.
      *
-     * @param turnover the share of the nodes that vanish without a word in ten minutes; a new one joins for each
+     * @param turnover the share of the nodes that vanish silently in ten minutes; a new one joins for each
      */
     public Survey survey(int lookups, Duration duration, double turnover) {
         samples.clear();
@@ -176,7 +176,8 @@ public final class Population {
         final long beganNanos = simulation.nowNanos();
         final Map<NodeId, Integer> depths = new HashMap<>();
 
-        @Nullable Hash256 closest;
+        @Nullable
+        Hash256 closest;
 
         int hops;
         int questions;
@@ -217,7 +218,8 @@ public final class Population {
         boolean hasJoined;
         long tickNanos = Long.MAX_VALUE;
 
-        @Nullable Question answering;
+        @Nullable
+        Question answering;
 
         Node() {
             int number = born++;

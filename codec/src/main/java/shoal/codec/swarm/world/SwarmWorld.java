@@ -22,8 +22,8 @@ import shoal.codec.swarm.SourceClass;
 import shoal.codec.swarm.UploadScheduler;
 
 /**
- * A swarm in virtual time: nodes with a download, an upload scheduler, an uplink of some bandwidth and links of some delay.
- * A block's content is one number, so that wrong bytes are seen.
+ * A simulated swarm in virtual time. Each node has a download, an upload scheduler, an uplink bandwidth and link
+ * delays. A block's content is one number, so wrong data is detectable.
  */
 public final class SwarmWorld {
     public static final long MILLI = 1_000_000L;
@@ -34,7 +34,7 @@ public final class SwarmWorld {
         LIAR,
         SILENT,
         FLOODER,
-        /** Asks as an honest one does, and takes nothing of what it is sent. */
+        /** Requests like an honest node, but reads nothing that it is sent. */
         DEAF
     }
 
@@ -86,7 +86,7 @@ public final class SwarmWorld {
         events.add(new Event(Math.max(now, when), order++, what));
     }
 
-    /** Runs until done or nothing is left to happen or the time is over; says whether done. */
+    /** Runs until the condition holds, no event is left, or the time is up. Returns whether the condition holds. */
     public boolean runUntil(BooleanSupplier done, long limitNanos) {
         while (!done.getAsBoolean()) {
             Event next = events.poll();
@@ -158,7 +158,7 @@ public final class SwarmWorld {
         private @Nullable FirstCopies firstCopies;
 
         private record Asked(Node from, long firstBlock, int blockCount, int blocksPerPiece, BitSet cancelled) {
-            /** Says whether nothing of it is wanted any more. */
+            /** Returns whether the whole request is cancelled now. */
             boolean cancel(long first, int count) {
                 long from = Math.max(first, firstBlock) - firstBlock;
                 long to = Math.min(first + count, firstBlock + blockCount) - firstBlock;

@@ -18,7 +18,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.device.DeviceException;
 
-/** NVIDIA's library of matrix products (cuBLAS), to be measured against; no stage needs it (cublas_api.h, library_types.h). */
+/** NVIDIA's library of matrix products (cuBLAS), used only as a benchmark baseline (cublas_api.h, library_types.h). */
 final class Cublas {
     /** Names a library by its path, before all others. */
     static final String ENVIRONMENT = "SHOAL_CUBLAS";
@@ -137,7 +137,7 @@ final class Cublas {
     private @Nullable Double rate(
             MemorySegment handle, int rows, long a, long b, long c, Precision precision, Runnable wait, Arena arena)
             throws Throwable {
-        // Factors are F32 where sums are, else whole numbers of 32 bits.
+        // Factors are F32 where sums are, else 32-bit integers.
         MemorySegment one = precision == Precision.S8
                 ? arena.allocateFrom(JAVA_INT, 1)
                 : arena.allocateFrom(ValueLayout.JAVA_FLOAT, 1);

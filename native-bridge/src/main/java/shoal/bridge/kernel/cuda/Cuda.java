@@ -33,9 +33,9 @@ final class Cuda {
     private static final int CAPTURE_THREAD_LOCAL = 1;
 
     /**
-     * Codes behind which nothing on that device can go on: device unavailable, uncorrectable error of memory, of NVLink, illegal
-     * address, launch timed out, context destroyed, assertion, hardware stack, illegal instruction, misaligned address, illegal
-     * address space, illegal program counter, launch failed, not permitted, system not ready, unknown.
+     * Error codes that are fatal for the device: device unavailable, uncorrectable error of memory, of NVLink, illegal
+     * address, launch timed out, context destroyed, assertion, hardware stack, illegal instruction, misaligned address,
+     * illegal address space, illegal program counter, launch failed, not permitted, system not ready, unknown.
      */
     private static final Set<Integer> LOST =
             Set.of(46, 214, 220, 700, 702, 709, 710, 714, 715, 716, 717, 718, 719, 800, 802, 999);
@@ -207,7 +207,7 @@ final class Cuda {
         run("cuDevicePrimaryCtxRelease", () -> (int) releaseContext.invokeExact(handle));
     }
 
-    /** Contexts belong to threads: needed before every row of calls. */
+    /** Binds the context to this thread, which must precede every series of calls. */
     void setContext(MemorySegment context) {
         run("cuCtxSetCurrent", () -> (int) setContext.invokeExact(context));
     }
@@ -227,7 +227,7 @@ final class Cuda {
         run("cuMemFree", () -> (int) free.invokeExact(pointer));
     }
 
-    /** Memory of the host that the device reads and writes by itself (pinned). */
+    /** Allocates pinned host memory, which the device accesses directly. */
     MemorySegment allocateHost(long bytes) {
         return pointer("cuMemHostAlloc of " + bytes + " bytes", value ->
                         (int) allocateHost.invokeExact(value, bytes, HOST_FOR_ALL_CONTEXTS))
@@ -265,7 +265,7 @@ final class Cuda {
         run("cuStreamSynchronize", () -> (int) waitForStream.invokeExact(stream));
     }
 
-    /** Something to wait for; it keeps no time. */
+    /** Creates an event without timing. */
     MemorySegment createEvent() {
         return pointer("cuEventCreate", value -> (int) createEvent.invokeExact(value, EVENT_DISABLE_TIMING));
     }
@@ -274,7 +274,7 @@ final class Cuda {
         run("cuEventDestroy", () -> (int) destroyEvent.invokeExact(event));
     }
 
-    /** Happens when the stream has done all that it was asked for so far. */
+    /** Records an event that fires when the stream has finished all work so far. */
     void recordEvent(MemorySegment event, MemorySegment stream) {
         run("cuEventRecord", () -> (int) recordEvent.invokeExact(event, stream));
     }
@@ -284,12 +284,12 @@ final class Cuda {
         run("cuEventSynchronize", () -> (int) waitForEvent.invokeExact(event));
     }
 
-    /** From here on the stream notes launches for a graph; other threads go on as they like. */
+    /** Starts recording the stream's launches into a graph. Other threads are not affected. */
     void beginCapture(MemorySegment stream) {
         run("cuStreamBeginCapture", () -> (int) beginCapture.invokeExact(stream, CAPTURE_THREAD_LOCAL));
     }
 
-    /** What was noted, ready to be launched. */
+    /** Ends the recording, and returns an executable graph. */
     MemorySegment endCapture(MemorySegment stream) {
         MemorySegment graph = pointer("cuStreamEndCapture", value -> (int) endCapture.invokeExact(stream, value));
         try {
@@ -341,7 +341,7 @@ final class Cuda {
                 function, groups0, groups1, 1, items0, items1, 1, 0, stream, parameters, MemorySegment.NULL));
     }
 
-    // -------------------------------------------------------------------------------------------------- how calls go
+    // ------------------------------------------------------------------------------------------------- binding
 
     private interface Call {
         int go() throws Throwable;

@@ -18,7 +18,10 @@ import shoal.bridge.kernel.device.DriverDevice;
 import shoal.bridge.kernel.device.KernelUnit;
 import shoal.bridge.kernel.device.ProductKernels;
 
-/** A GPU's primary context and one stream, in which all happens but uploads. What it copies to and fro passes through pinned memory. */
+/**
+ * A GPU's primary context and one stream, which does all work except uploads. Copies in both directions pass through
+ * pinned memory.
+ */
 final class CudaDevice extends DriverDevice {
     private static final long STAGING_BYTES = 4 << 20;
     private static final long ALIGNMENT = 256;
@@ -61,7 +64,7 @@ final class CudaDevice extends DriverDevice {
         }
     }
 
-    /** Major and minor number as one: 90 of 9.0. */
+    /** Returns the compute capability as one number, such as 90 for 9.0. */
     static int capability(Cuda calls, int handle) {
         return 10 * calls.attribute(handle, Cuda.CAPABILITY_MAJOR) + calls.attribute(handle, Cuda.CAPABILITY_MINOR);
     }

@@ -91,7 +91,7 @@ final class Nvrtc {
         }
     }
 
-    /** What NVRTC loads by name alone when it compiles: found then, since it is there already. Lies beside it. */
+    /** Preloads the builtins library from NVRTC's folder, because NVRTC later looks for it by name alone. */
     private static void loadBuiltins(@Nullable Path folder) {
         if (folder == null || !Files.isDirectory(folder)) {
             return;
@@ -141,7 +141,7 @@ final class Nvrtc {
 
     /**
      * @param architecture a compute capability times 10
-     * @throws DeviceException with the compiler's own words
+     * @throws DeviceException with the compiler's messages
      */
     String ptx(KernelUnit unit, int architecture) {
         try (Arena arena = Arena.ofConfined()) {

@@ -11,8 +11,8 @@ import shoal.bridge.kernel.StageLostException;
 import shoal.bridge.kernel.StageProgram;
 
 /**
- * A program on a device. A run copies the batch's description and its input there, asks for all operations in one go, and waits once,
- * for the output. Weights, vectors, keys and values stay on the device from compiling to closing.
+ * A program on a device. A run copies the batch's description and its input there, enqueues all operations at once, and
+ * waits once, for the output. Weights, vectors, keys and values stay on the device from compiling to closing.
  */
 final class DeviceStage implements CompiledStage {
     private final StageProgram program;
@@ -21,7 +21,7 @@ final class DeviceStage implements CompiledStage {
     private final StageLaunches launches;
     private final LaunchGraphs graphs;
 
-    /** Why nothing runs any more, null while it does. */
+    /** The error that made the device unusable, or null while it works. */
     private @Nullable DeviceException lost;
 
     private boolean closed;

@@ -44,7 +44,7 @@ public abstract class DriverDevice implements Device {
 
     protected abstract void releaseModule(MemorySegment module);
 
-    /** Frees what the driver holds beside; nothing is open any more. */
+    /** Frees the driver's remaining resources, after all buffers are closed. */
     protected abstract void releaseDevice();
 
     // ------------------------------------------------------------------------------------------------- what it need
@@ -116,7 +116,7 @@ public abstract class DriverDevice implements Device {
         throw new IllegalArgumentException("a buffer of another device, or one that is closed");
     }
 
-    /** Writes what a kernel is given as its driver reads it; gives how many bytes that are. at: room for 8. */
+    /** Writes a kernel argument in the driver's format, and returns its size. The target has room for 8 bytes. */
     protected final long put(Argument argument, MemorySegment at) {
         return switch (argument) {
             case Argument.Memory(DeviceBuffer buffer) -> {

@@ -13,8 +13,8 @@ import shoal.bridge.kernel.StageLostException;
 import shoal.codec.base.Bounds;
 
 /**
- * The pages, or states, of all sequences of a stage, with one buffer for each part of the cache. It grows and never shrinks; what is
- * kept is copied on the device. Guarded by the device.
+ * The pages, or states, of all sequences of a stage, with one buffer for each part of the cache. It grows and never
+ * shrinks; growing copies the contents on the device. The device's lock guards it.
  */
 final class PagePool implements BlockPool<Integer>, DeviceResource {
     static final int PAGE_POSITIONS = CacheShape.PAGE_POSITIONS;

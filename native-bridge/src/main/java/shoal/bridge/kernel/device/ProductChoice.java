@@ -14,15 +14,15 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Which kernels multiply on a device: its own, where the first matrix of a type gave what the common ones give. Those that do not are
- * left alone from then on, which is said once.
+ * Chooses the product kernels of a device. Its vendor-specific kernels are used for a type if they match the portable
+ * ones on the first matrix of that type. Kernels that differ are disabled, which is logged once.
  */
 final class ProductChoice {
     private static final System.Logger LOG = System.getLogger(ProductChoice.class.getName());
     private static final int PART = 32;
     private static final int WARP = 32;
 
-    /** Each way of multiplying is looked at: one token, a few, and more than a tile. */
+    /** The test covers each code path: one token, a few, and more than a tile. */
     private static final int[] TOKENS = {1, 5, 67};
 
     private static final int MOST_ROWS = 70;
@@ -44,13 +44,13 @@ final class ProductChoice {
         return chosen.getOrDefault(type, ProductKernels.COMMON);
     }
 
-    /** From now on the common kernels multiply, whatever a device has of its own. */
+    /** Disables the vendor-specific kernels. */
     void useCommonAlone() {
         commonAlone = true;
         chosen.clear();
     }
 
-    /** Decides about types that a program is the first to have. Its weights were uploaded. */
+    /** Tests the types that this program is the first to use. Its weights must be uploaded. */
     void check(StageProgram program, StageResources room) {
         ProductKernels own = commonAlone ? ProductKernels.COMMON : device.products();
         for (Op op : StagePlan.allOperations(program)) {
@@ -63,7 +63,8 @@ final class ProductChoice {
                     continue;
                 }
                 if (own != ProductKernels.COMMON && !isLookedAt(own, matrix)) {
-                    continue; // the common kernels multiply this one; another matrix of that type may tell more
+                    continue; // The portable kernels multiply this matrix, so another one of its type may be a better
+                              // test.
                 }
                 String difference = own == ProductKernels.COMMON ? null : difference(own, matrix, room);
                 chosen.put(type, difference == null ? own : ProductKernels.COMMON);
@@ -87,7 +88,7 @@ final class ProductChoice {
                         .equals(ProductKernels.COMMON.dense(matrix.type(), 1, matrix.columns(), tokens)));
     }
 
-    /** Null if both give the same, or the first that is not. */
+    /** Describes the first difference between the two results, or returns null if there is none. */
     private @Nullable String difference(ProductKernels own, DeviceWeights matrix, StageResources room) {
         int rows = Math.min(MOST_ROWS, matrix.rows());
         for (int tokens : TOKENS) {
@@ -116,7 +117,7 @@ final class ProductChoice {
         var random = new SplittableRandom(tokens);
         for (int i = 0; i < values.length; i++) {
             int bits = Float.floatToRawIntBits((float) random.nextDouble(-1, 1));
-            values[i] = Float.intBitsToFloat(bits & COARSE); // which no kernel has to round
+            values[i] = Float.intBitsToFloat(bits & COARSE); // No kernel has to round such a value.
         }
         float[] results = new float[tokens * rows];
         Arrays.fill(results, Float.NaN);

@@ -220,7 +220,7 @@ final class StageLaunches implements DeviceResource {
         teams("rms_norm", rows, memory(in), vector(weight), memory(out), whole(weight.length), real(epsilon));
     }
 
-    /** @param adds to what stands in out, whose rows are as many already; else they are overwritten */
+    /** @param adds whether to add to the existing rows of out, instead of overwriting them */
     private void multiply(Op.Linear linear, DeviceSlot in, DeviceSlot out, int tokens, boolean adds) {
         DeviceWeights weights = (DeviceWeights) linear.weights();
         DeviceBuffer to = adds ? out.change() : out.overwrite(tokens);
@@ -281,7 +281,7 @@ final class StageLaunches implements DeviceResource {
                 arguments.toArray(Argument[]::new));
     }
 
-    /** @param other turned alike, null if there is none */
+    /** @param other a second rotation with the same table, or null */
     private void rope(Op.Rope rope, Op.@Nullable Rope other, int rows) {
         RopeTable table = rope.table();
         int heads = rope.heads() + (other == null ? 0 : other.heads());

@@ -19,7 +19,10 @@ import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 
-/** All that a stage holds on its device: weights, vectors, angles, pages, and room for activations. Frees it when closed. */
+/**
+ * All that a stage holds on its device: weights, vectors, angles, pages, and room for activations. Closing frees all of
+ * it.
+ */
 final class StageResources implements DeviceResource {
     private final Device device;
     private final List<PagePool> pools;
@@ -31,7 +34,7 @@ final class StageResources implements DeviceResource {
     private final Map<Purpose, DeviceSlot> scratch = new HashMap<>();
     private final List<DeviceResource> owned = new ArrayList<>();
 
-    /** What kernels read where there is nothing to read. */
+    /** A placeholder buffer for absent kernel arguments. */
     private final DeviceBuffer nothing;
 
     /** One integer, 0 unless a router's output was no number. */
@@ -191,7 +194,7 @@ final class StageResources implements DeviceResource {
         return trouble;
     }
 
-    /** What kernels want to know of the batch that runs. */
+    /** Returns the buffer that describes the running batch to the kernels. */
     GrowingBuffer description() {
         return description;
     }

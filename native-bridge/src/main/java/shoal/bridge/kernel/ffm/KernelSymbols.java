@@ -19,8 +19,8 @@ import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.library.NativeLibrary;
 
 /**
- * The kernels' functions in the native library (shoal.h says what each does). Calls with arrays are critical: they hold up the
- * garbage collector, so whoever calls keeps each of them to a few milliseconds.
+ * The kernels' functions in the native library (shoal.h says what each does). Calls with arrays are critical: they
+ * block the garbage collector, so callers keep each of them to a few milliseconds.
  */
 final class KernelSymbols {
     private final MethodHandle levels;

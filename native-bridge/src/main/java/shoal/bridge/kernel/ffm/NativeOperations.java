@@ -53,7 +53,10 @@ public final class NativeOperations implements HostOperations {
             GgmlType.IQ1_S,
             GgmlType.MXFP4);
 
-    /** A call lasts a millisecond or so, since the garbage collector waits for it: so many bytes of weights, products, or gates. */
+    /**
+     * A call is limited to about a millisecond, since it blocks the garbage collector. The limits count bytes of
+     * weights, products and gates.
+     */
     private static final long CALL_BYTES = 8L << 20;
 
     private static final long CALL_PRODUCTS = 300_000_000;
@@ -73,7 +76,10 @@ public final class NativeOperations implements HostOperations {
     private final long callProducts;
     private final ThreadLocal<Scratch> scratch = ThreadLocal.withInitial(Scratch::new);
 
-    /** @param level one of {@link #levels} of that library @param others do what C has no function for */
+    /**
+     * @param level one of {@link #levels} of that library
+     * @param others the fallback for operations that have no C function
+     */
     public NativeOperations(NativeLibrary.Loaded library, InstructionSet level, HostOperations others) {
         this(library, level, others, CALL_PRODUCTS);
     }
@@ -285,7 +291,7 @@ public final class NativeOperations implements HostOperations {
         }
     }
 
-    /** What one thread's calls need; grows, never shrinks, and is freed with the thread. */
+    /** One thread's scratch space. It only grows, and is freed with the thread. */
     private static final class Scratch {
         private MemorySegment room = MemorySegment.NULL;
         private long[] addresses = new long[0];

@@ -25,8 +25,9 @@ import shoal.bridge.kernel.scalar.MXFP4;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Holds kernels, before they are used, to what the plain loops give for a few random blocks: a compiler, or a CPU, may be wrong. The answers
- * are known beforehand, as hashes of their bits, since every process that starts would spend more on those loops than on all else here.
+ * Checks kernels against the scalar results for a few random blocks before they are used, since a compiler or CPU may
+ * be faulty. The expected results are stored as hashes, because running the scalar loops would dominate this check at
+ * every start.
  */
 final class SelfCheck {
     private static final int ROWS = 5;
@@ -56,7 +57,7 @@ final class SelfCheck {
         }
     }
 
-    /** What is wrong with some operations, or null. */
+    /** Describes the fault in these operations, or returns null if there is none. */
     static @Nullable String failure(HostOperations operations) {
         try (var pool = new ComputePool(1)) {
             return new SelfCheck(operations, pool).failure();

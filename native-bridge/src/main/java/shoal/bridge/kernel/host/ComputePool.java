@@ -8,20 +8,26 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A few platform threads that compute. Who runs a piece of work is left to chance, what it computes is not: each output belongs to
- * one piece. One caller at a time.
+ * A small pool of platform threads for computing. Any thread may run any piece of work, but each output belongs to
+ * exactly one piece, so results are deterministic. Only one thread may call it at a time.
  */
 public final class ComputePool implements AutoCloseable {
     /**
-     * Looks for work before a thread sleeps: some two hundred microseconds. Within a token the next operation mostly comes sooner, and
-     * to wake a thread costs up to fifty; there are ten operations in a layer.
+     * A worker spins this often before it sleeps, about 200 µs. Within a token the next operation usually comes sooner,
+     * and waking a thread costs up to 50 µs for each of a layer's ten operations.
      */
     private static final int SPINS = 6_000;
 
-    /** A spinning worker offers its core so often: other nodes, event loops and the JIT compiler may have no other. */
+    /**
+     * A spinning worker yields its core at this interval, since other nodes, event loops and the JIT compiler may have
+     * no other.
+     */
     private static final int SPINS_PER_YIELD = 64;
 
-    /** The caller waits so long for the last piece before it sleeps: the worker that has it may need the caller's core. */
+    /**
+     * The caller spins this often for the last piece before it sleeps, since that piece's worker may need the caller's
+     * core.
+     */
     private static final int CALLER_SPINS = 1_500;
 
     /** Multiplications below which handing work to another thread costs more than it saves. */
@@ -38,7 +44,7 @@ public final class ComputePool implements AutoCloseable {
     private volatile @Nullable Job current;
     private volatile boolean closed;
 
-    /** @param threads the caller's included */
+    /** @param threads the number of threads, including the caller */
     public ComputePool(int threads) {
         this.threads = threads;
         for (int i = 1; i < threads; i++) {
@@ -138,7 +144,7 @@ public final class ComputePool implements AutoCloseable {
 
         void work() {
             for (int from = next.get(); from < size; from = next.get()) {
-                // two thirds of a fair share of what is left: cores differ
+                // A thread takes two thirds of its fair share of the rest, because cores differ in speed.
                 int to = Math.min(size, from + Math.clamp(2L * (size - from) / (3 * threads), least, most));
                 if (next.compareAndSet(from, to)) {
                     try {
@@ -189,7 +195,7 @@ public final class ComputePool implements AutoCloseable {
                     }
                     Thread.onSpinWait();
                 } else {
-                    seen = null; // a finished job is not kept alive; meeting it again does no harm
+                    seen = null; // This frees a finished job. Seeing it again does no harm.
                     parked = true;
                     Job late = current;
                     if (!closed && (late == null || late.isTaken())) {

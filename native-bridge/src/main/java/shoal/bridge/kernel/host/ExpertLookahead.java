@@ -16,18 +16,19 @@ import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 
 /**
- * Guesses which experts a layer will choose by giving its router the residual stream too early: once while the layer before computes its
- * experts, and once more before the layer's attention. A guess only prefetches; the real choice is made as without it.
+ * Predicts which experts a layer will choose, by running its router early on the residual stream: once while the
+ * previous layer computes its experts, and once before the layer's attention. A prediction only triggers a prefetch,
+ * and never changes the real choice.
  */
 final class ExpertLookahead {
-    /** A longer batch needs nearly all experts, so its last rows tell enough. */
+    /** A longer batch needs nearly all experts, so predicting from its last rows suffices. */
     private static final int MOST_ROWS = 32;
 
     /** @param norm makes the router's input from the residual stream; null where a family does that otherwise */
     private record Gate(
             PagedWeights experts, Op.Linear router, Slot in, Op.@Nullable RmsNorm norm, Routing rule, int used) {}
 
-    /** One occasion to guess. It learns how often each rank of its guesses comes true. */
+    /** One prediction point. It learns the hit rate of each rank of its predictions. */
     private static final class Guess {
         private static final float MEMORY = 1f / 64;
 
@@ -138,7 +139,7 @@ final class ExpertLookahead {
         guess(beforeOp.get(op), rows);
     }
 
-    /** The router of these experts has chosen, and those that it chose are asked for. */
+    /** Notes the router's real choice, after the chosen experts have been requested. */
     void routed(Op experts, float[] choices, int rows) {
         judgedBy.getOrDefault(experts, List.of()).forEach(guess -> guess.learn(choices, rows - 1));
         guess(duringExperts.get(experts), rows);

@@ -13,8 +13,9 @@ import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.SumOrder;
 
 /**
- * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole step, so that
- * norms and activations run in parallel too and need memory only for a chunk. One caller at a time.
+ * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole
+ * step, so that norms and activations run in parallel too and need memory only for a chunk. Only one thread may call it
+ * at a time.
  */
 public final class HostEncoder {
     /** Queries that share a pass over the keys. */

@@ -168,7 +168,7 @@ final class HostExperts {
                 (chosen, arithmetic) -> run(work, chosen, layer, work.expert(chosen), arithmetic));
     }
 
-    /** @param asked runs once the experts are asked for, so that guesses queue behind them */
+    /** @param asked runs once the experts are asked for, so that prefetches queue behind them */
     private void runPaged(Work work, PagedWeights paged, BatchRows tokens, Runnable asked) {
         int[] experts = work.experts();
         Map<Integer, CompletableFuture<float[]>> elsewhere = new HashMap<>();

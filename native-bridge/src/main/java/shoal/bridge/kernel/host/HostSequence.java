@@ -201,7 +201,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         }
     }
 
-    /** Rounds to F16. An overflow is refused, because a clamped key or value would give a wrong answer without a sign of it. */
+    /** Rounds to F16. An overflow is refused, because a clamped key or value would give a wrong answer silently. */
     private short narrow(float value) {
         if (Math.abs(value) >= HALF_OVERFLOW && Float.isFinite(value)) {
             throw new MalformedException(shape.type().overflowMessage());

@@ -38,7 +38,7 @@ final class OpenCl {
     static final int DRIVER_VERSION = 0x102D;
     static final int DEVICE_VERSION = 0x102F;
 
-    /** Codes behind which nothing on that device can go on: not available, a failed event, an invalid context or queue (cl.h). */
+    /** Error codes that are fatal for the device: not available, a failed event, an invalid context or queue (cl.h). */
     private static final Set<Integer> LOST = Set.of(-2, -14, -34, -36);
 
     /** Names the library's file, where it lies elsewhere. */
@@ -223,7 +223,7 @@ final class OpenCl {
     /** A device and the platform that it belongs to. */
     record Id(MemorySegment platform, MemorySegment device) {}
 
-    /** All devices of all platforms, in the order that the drivers tell; those of a platform that fails are left out. */
+    /** Lists the devices of all platforms in the drivers' order. A platform that fails is skipped. */
     List<Id> devices() {
         List<Id> found = new ArrayList<>();
         try (Arena arena = Arena.ofConfined()) {
@@ -240,7 +240,7 @@ final class OpenCl {
                 MemorySegment platform = platforms.getAtIndex(ADDRESS, i);
                 code = (int) getDeviceIds.invokeExact(platform, DEVICE_TYPE_ALL, MOST, devices, count);
                 if (code != 0) {
-                    continue; // DEVICE_NOT_FOUND where there is a driver and no device
+                    continue; // A driver without a device returns DEVICE_NOT_FOUND.
                 }
                 for (int k = 0; k < Math.min(MOST, count.get(JAVA_INT, 0)); k++) {
                     found.add(new Id(platform, devices.getAtIndex(ADDRESS, k)));
@@ -341,7 +341,7 @@ final class OpenCl {
         });
     }
 
-    /** @throws DeviceException with the compiler's own words */
+    /** @throws DeviceException with the compiler's messages */
     void buildProgram(MemorySegment program, Id id, String options, String unit) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment devices = arena.allocateFrom(ADDRESS, id.device());
@@ -374,7 +374,7 @@ final class OpenCl {
         return log.getString(0, StandardCharsets.UTF_8).strip();
     }
 
-    /** What the compiler made, for one device; empty if the driver does not tell. */
+    /** Returns the compiled binary for one device, or an empty array if the driver does not provide it. */
     byte[] programBinary(MemorySegment program) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment size = arena.allocate(JAVA_LONG);
@@ -465,7 +465,7 @@ final class OpenCl {
         run("clFinish", () -> (int) finish.invokeExact(queue));
     }
 
-    // -------------------------------------------------------------------------------------------------- how calls go
+    // ------------------------------------------------------------------------------------------------- binding
 
     private interface Call {
         int go() throws Throwable;

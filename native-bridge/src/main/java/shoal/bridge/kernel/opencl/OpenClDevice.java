@@ -16,7 +16,7 @@ import shoal.bridge.kernel.device.DeviceGraph;
 import shoal.bridge.kernel.device.DriverDevice;
 import shoal.bridge.kernel.device.KernelUnit;
 
-/** A device with a context and one queue in order. Owns all that it hands out. */
+/** A device with a context and one in-order queue. It owns everything that it hands out. */
 final class OpenClDevice extends DriverDevice {
     /** Products are fused where the kernels say fma and nowhere else. */
     static final String OPTIONS = "-cl-std=CL1.2";
@@ -37,7 +37,7 @@ final class OpenClDevice extends DriverDevice {
     private final MemorySegment argument = arena.allocate(JAVA_LONG);
     private final MemorySegment sizes = arena.allocate(JAVA_LONG, 4);
 
-    /** What is noted now, null if launches are done at once. */
+    /** The launches being recorded, or null if launches run at once. */
     private @Nullable Noted noted;
 
     OpenClDevice(OpenCl calls, OpenCl.Id id, DeviceInfo info, ProgramCache cache) {
@@ -65,7 +65,7 @@ final class OpenClDevice extends DriverDevice {
         calls.releaseBuffer(MemorySegment.ofAddress(handle));
     }
 
-    /** OpenCL does not tell what other programs hold: all but what is allocated here. */
+    /** OpenCL does not report other programs' use, so this is the total minus this process's allocations. */
     @Override
     public long freeBytes() {
         return info().memoryBytes() - allocatedBytes();
@@ -145,7 +145,7 @@ final class OpenClDevice extends DriverDevice {
         calls.enqueueKernel(queue, kernel, sizes, function.name());
     }
 
-    /** Launches that are asked for one after the other: OpenCL 1.2 knows nothing better. */
+    /** A recorded series of launches, since OpenCL 1.2 has no graphs. */
     private record Noted(List<Launch> launches) implements DeviceGraph {
         record Launch(
                 DeviceFunction function, int groups0, int groups1, int items0, int items1, Argument[] arguments) {}

@@ -164,7 +164,10 @@ public final class ScalarOperations implements HostOperations {
         return rule.softCap() == 0 ? score : rule.softCap() * Exponential.tanh(score / rule.softCap());
     }
 
-    /** scores[p] = exp(scores[p] - max) from first on; returns their sum, the head's sink included. lanes: room for 16. */
+    /**
+     * scores[p] = exp(scores[p] - max) from first on; returns their sum, the head's sink included. The lanes array has
+     * room for 16 values.
+     */
     public static float softmax(float[] scores, int first, int positions, Op.Scores rule, int head, float[] lanes) {
         float[] sinks = rule.sinks();
         float max = sinks == null ? Float.NEGATIVE_INFINITY : sinks[head];

@@ -16,15 +16,16 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
 /**
- * Any type of blocks. With few tokens, rows are gone over one by one, in steps that each stay in the first cache: the type's own
- * {@link RowLoop}, then {@link BlockSums}, then the sums of blocks times their scales. With many, {@link PanelKernel} takes over.
+ * The kernel for any block type. With few tokens it takes rows one by one, in steps that each stay in L1: the type's
+ * own {@link RowLoop}, then {@link BlockSums}, then the scaling of the block sums. With many tokens,
+ * {@link PanelKernel} takes over.
  */
 final class BlockKernel implements MatrixKernel {
     private static final int LANES = SumOrder.LANES;
 
     /**
-     * Columns that are gone over as one long row, as many whole rows as that is: a loop over one row of the usual 2,048 spends as long on
-     * what comes before and after it as on its middle. Stays in the first cache.
+     * As many whole rows as fit in this many columns are processed as one long row, which stays in L1. For a single row
+     * of 2,048 columns, the loop's prologue and tail take as long as its body.
      */
     private static final int TOGETHER = 8192;
 
@@ -231,7 +232,7 @@ final class BlockKernel implements MatrixKernel {
                 FloatVector scale =
                         FloatVector.fromArray(FLOATS, scales, first + part).mul(activation);
                 FloatVector constant = FloatVector.fromArray(FLOATS, constants, first + part);
-                // no call to a method of ours here: see RowLoop
+                // No helper may be called here: see RowLoop.
                 FloatVector product = (FloatVector) IntVector.fromArray(INTS, products, first + part)
                         .add(IntVector.fromArray(INTS, biased, other + part).mul(bias))
                         .convert(VectorOperators.I2F, 0);

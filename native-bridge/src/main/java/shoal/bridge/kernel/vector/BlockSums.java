@@ -18,11 +18,12 @@ import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorShuffle;
 
 /**
- * The exact integer products of one row's blocks with one token's. A block's products are left as 16 sums of 16 bits; as many blocks
- * as a vector has lanes of 32 bits are then folded into one vector of their sums, in 16 bits as long as they fit: adding neighbours
- * there is one operation where widening them first is four. One thread's scratch.
+ * The exact integer products of one row's blocks with one token's. A block's products are left as 16 sums of 16 bits;
+ * as many blocks as a vector has lanes of 32 bits are then folded into one vector of their sums, in 16 bits as long as
+ * they fit: adding neighbours there is one operation where widening them first is four. An instance is one thread's
+ * scratch space.
  *
- * <p>The loops call no method of ours between vectors: see {@link RowLoop}.
+ * <p>The loops call no helper between vector operations: see {@link RowLoop}.
  */
 final class BlockSums {
     /** Sums of 16 bits that a {@link RowLoop} leaves per block or half. */
@@ -95,7 +96,7 @@ final class BlockSums {
         return VectorShuffle.fromOp(LONGS, lane -> (lane ^ distance) % LONGS.length());
     }
 
-    /** Per block of 32 the sum of its products; the same array each time. */
+    /** Returns each block's sum of products. The array is reused. */
     int[] fold() {
         switch (fold) {
             case EARLY -> {

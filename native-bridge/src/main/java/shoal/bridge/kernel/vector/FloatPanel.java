@@ -11,7 +11,7 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorShuffle;
 
-/** Levels as F32: products and their sums are whole numbers below 2^24, exact. For levels of 8 bits. */
+/** The panel for 8-bit levels, which it keeps as F32. Products and their sums are integers below 2^24, and so exact. */
 final class FloatPanel extends Panel {
     private static final VectorShuffle<Float> BY_8 = swap(8);
     private static final VectorShuffle<Float> BY_4 = swap(4);

@@ -18,8 +18,9 @@ import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorShuffle;
 
 /**
- * Levels in 16 bits, those of two neighbouring columns in one lane of 32: twice as many products per operation as in F32. For levels of
- * few bits, of which 8 or 16 products fit in 16 bits. No method of ours is called between vectors here: see {@link RowLoop}.
+ * Levels in 16 bits, those of two neighbouring columns in one lane of 32: twice as many products per operation as in
+ * F32. For levels of few bits, of which 8 or 16 products fit in 16 bits. The loops call no helper between vector
+ * operations: see {@link RowLoop}.
  */
 final class PairPanel extends Panel {
     private static final VectorShuffle<Integer> BY_8 = swap(8);
@@ -31,7 +32,7 @@ final class PairPanel extends Panel {
     private static final VectorMask<Integer> BIT_2 = VectorMask.fromLong(INTS, 0xcccc);
     private static final VectorMask<Integer> BIT_1 = VectorMask.fromLong(INTS, 0xaaaa);
 
-    /** Of levels up to here, 16 products fit: a block's. Of levels up to twice that, 8: half a block's. */
+    /** Up to this level, a block's 16 products fit in 16 bits. Up to twice that, half a block's 8 products do. */
     private static final int WHOLE = 16;
 
     /** 384 KiB with 512 bits. */
@@ -144,7 +145,7 @@ final class PairPanel extends Panel {
         }
     }
 
-    /** What is added before a tile's first block is nothing, to no lane. */
+    /** Makes the pending sums before a tile's first block empty. */
     private void forgetFormer() {
         formerSums = zeros;
         formerScales = zeros;
@@ -321,7 +322,7 @@ final class PairPanel extends Panel {
         }
     }
 
-    /** Whole numbers below 2^24 until the last step, so exact. */
+    /** All values are integers below 2^24 until the last step, so the result is exact. */
     private static void addHalves(long sums, long halfScales, long scales, long others, long from, long lanes) {
         for (int vector = 0; vector < ROW_BYTES; vector += VECTOR_BYTES) {
             long half = (halfScales + vector) & ADDRESS;

@@ -15,8 +15,8 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
 /**
- * Some columns of {@link #ROWS} rows, unpacked, and what multiplies them. One thread's, outside the heap, where vectors begin at multiples
- * of their size; read by address, as {@link WideRows} tells.
+ * A panel of unpacked columns from {@link #ROWS} rows, with the loops that multiply it. It belongs to one thread, lies
+ * off-heap with aligned vectors, and is read by address, as {@link WideRows} explains.
  */
 abstract class Panel {
     static final int BLOCK = HostBuffer.BLOCK;
@@ -42,7 +42,10 @@ abstract class Panel {
     /** From half a tile's tokens to the others. */
     static final int HALF_TILE = TOKENS / 2;
 
-    /** Columns of rows that are unpacked before they are turned over: a multiple of every type's block, and little enough for the first cache. */
+    /**
+     * Columns of rows that are unpacked before they are transposed: a multiple of every type's block, and small enough
+     * for L1.
+     */
     private static final int UNPACKED = 512;
 
     final Unpacker unpacker;
@@ -71,7 +74,7 @@ abstract class Panel {
     /** What a lane holds before its first block. */
     final long zeros;
 
-    /** Room for results that nobody wants. */
+    /** A buffer for results that are discarded. */
     final long unread;
 
     /** @param columnBytes of a column of levels */
@@ -91,10 +94,14 @@ abstract class Panel {
         unread = zeros + TILE_BYTES;
     }
 
-    /** Turns levels of unpacked rows from row on and columns from column on over, a square of vectors. @param to column of the panel */
+    /**
+     * Transposes one square of unpacked levels, starting at this row and column.
+     *
+     * @param to the column in the panel
+     */
     abstract void turn(int row, int column, int to);
 
-    /** How many columns are turned at once. */
+    /** Returns how many columns are transposed at once. */
     abstract int turned();
 
     /**
@@ -107,10 +114,10 @@ abstract class Panel {
      */
     abstract void multiply(int part, long others, long from, long lane);
 
-    /** The blocks of a tile have been multiplied: what is left to be added is added. */
+    /** Adds the pending sums after a tile's last block. */
     void end() {}
 
-    /** Rows beyond count are left from before: their sums are never looked at. */
+    /** Unpacks rows into the panel. Rows beyond count keep stale data, and their sums are never read. */
     final void unpack(HostWeights w, int firstRow, int count, int column, int columns) {
         for (int done = 0; done < columns; done += UNPACKED) {
             int some = Math.min(UNPACKED, columns - done);

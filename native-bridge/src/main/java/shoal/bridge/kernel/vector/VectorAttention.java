@@ -18,8 +18,8 @@ import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 
 /**
- * Attention, page by page: a page's keys, and later its values, are made F32 once for all queries of a block. Positions lie in lanes
- * for scores, a head's values for the sums. One thread's scratch; grows, never shrinks.
+ * Attention, page by page: a page's keys, and later its values, are made F32 once for all queries of a block. Positions
+ * lie in lanes for scores, a head's values for the sums. An instance is one thread's scratch space, which only grows.
  */
 final class VectorAttention {
     private static final int PAGE = HostSequence.PAGE_POSITIONS;
@@ -73,7 +73,7 @@ final class VectorAttention {
                 int to = Math.min(block.end(i) - p, PAGE);
                 int score = i * stride + p - start;
                 if (i + 1 < count && Math.max(block.first(i + 1) - p, 0) == from) {
-                    // no query sees less than the one before
+                    // No query sees fewer positions than the one before it.
                     int next = i + 1;
                     addValues(
                             page,

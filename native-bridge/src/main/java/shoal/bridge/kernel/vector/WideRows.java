@@ -28,16 +28,16 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
 /**
- * Few tokens, with vectors of 512 bits: one row after another, {@link #PIECE} blocks at a time. A subclass has the loop over levels, which
- * leaves sums and scales; what is done with these is the same for all types whose blocks have one F16 as their scale. Types with blocks of
- * 256 values do it in their own way, and such a block is a piece.
+ * The decode kernel for 512-bit vectors. It takes one row after another, {@link #PIECE} blocks at a time. A subclass
+ * has the loop over levels, which produces sums and scales. The rest is shared by all types with one F16 scale per
+ * block. Types with blocks of 256 values have their own version, in which a block is a piece.
  *
- * <p>A piece is read as it lies there, in vectors one behind the other, and its lanes are put in order afterwards. A vector for each block
- * would touch the same lines of memory again and again, mostly two at a time, and then the processor hardly fetches ahead.
+ * <p>A piece is read in memory order, in consecutive vectors, and its lanes are sorted afterwards. One load per block
+ * would touch each cache line repeatedly, mostly two lines at a time, which defeats the hardware prefetcher.
  *
- * <p>Rows are read by address, as native code reads them: {@link #multiply} checks the bounds of all of them once. What is added to an
- * address in a loop is a number that the compiler knows to be small, and so no check is left there. Loops call no method of ours between
- * vectors: see {@link RowLoop}. A loop over more blocks at once would need fewer instructions, but C1 gives up on it, and then C2 may never
+ * <p>Rows are read by address, after {@link #multiply} has checked all bounds once. The offsets in a loop are known to
+ * the compiler to be small, so no check remains there. Loops call no helper between vector operations: see
+ * {@link RowLoop}. A loop over more blocks would need fewer instructions, but C1 gives up on it, and then C2 may never
  * see it.
  */
 abstract class WideRows implements MatrixKernel {
@@ -72,13 +72,13 @@ abstract class WideRows implements MatrixKernel {
     /** Rows whose lanes are added at once. */
     private static final int ROWS = 8;
 
-    /** Pieces whose results are kept at once: 2 KiB, since activations and weights need the first cache too. */
+    /** Pieces whose results are kept at once: 2 KiB, since activations and weights need L1 too. */
     private static final int KEPT = 16;
 
     private static final int GROUP = SumOrder.LANES;
 
-    // With a number the compiler moves it to a register for each shift, and such a shift is two operations. Elsewhere a
-    // number would do as well, but C1 needs twice the room for it.
+    // A scalar shift count is moved to a register for each shift, which then takes two operations. Elsewhere a scalar
+    // would do, but C1 needs twice the room for it.
     static final ShortVector FOUR = ShortVector.broadcast(SHORTS, 4);
     static final ShortVector EIGHT = ShortVector.broadcast(SHORTS, 8);
     static final ShortVector LOW_BITS = ShortVector.broadcast(SHORTS, 0x0f0f);
@@ -111,10 +111,10 @@ abstract class WideRows implements MatrixKernel {
     }
 
     /**
-     * What each lane of 16 bits is to take of two vectors.
+     * Builds the selector that fills each 16-bit lane from two vectors.
      *
-     * @param wanted which number of 16 bits of a piece a lane wants
-     * @param first which one the first vector begins with
+     * @param wanted which 16-bit number of a piece a lane needs
+     * @param first the number with which the first vector begins
      */
     static ShortVector select(IntUnaryOperator wanted, int first, int second) {
         short[] from = new short[LANES];
@@ -126,8 +126,8 @@ abstract class WideRows implements MatrixKernel {
     }
 
     /**
-     * Lays out two blocks of activation levels for weights that are taken in pairs of 8 bits, in two vectors: x and y - 256 x, as
-     * {@link WideQ8_0} tells.
+     * Lays out two blocks of activation levels for weights that are taken in pairs of 8 bits, in two vectors: x and y -
+     * 256 x, as {@link WideQ8_0} explains.
      *
      * @param levels of a piece
      * @return x + y
@@ -145,7 +145,12 @@ abstract class WideRows implements MatrixKernel {
     /** Lays out a piece of activation levels as the loop wants them. */
     abstract void spread(short[] levels, long to);
 
-    /** What a block's sum is to be corrected by. @param levelSum of its activations @param scale theirs */
+    /**
+     * Returns the correction for a block's sum.
+     *
+     * @param levelSum the sum of its activation levels
+     * @param scale the activations' scale
+     */
     abstract int correction(int levelSum, float scale);
 
     /**
@@ -232,7 +237,8 @@ abstract class WideRows implements MatrixKernel {
                                 .reinterpretAsInts())
                         .add(IntVector.fromMemorySegment(INTS, MEMORY, other, ORDER))
                         .convert(I2F, 0);
-                // F16 to F32: the exponent is 112 less, and that of infinite numbers would be a finite one's
+                // This converts F16 to F32. The exponent bias differs by 112, and infinity would otherwise become
+                // finite.
                 IntVector half = IntVector.fromMemorySegment(INTS, MEMORY, at + VECTOR_BYTES, ORDER)
                         .blend(
                                 IntVector.fromMemorySegment(INTS, MEMORY, at + FOUND_BYTES + VECTOR_BYTES, ORDER),
@@ -266,7 +272,7 @@ abstract class WideRows implements MatrixKernel {
         }
     }
 
-    /** One thread's, outside the heap, where vectors begin at multiples of 64. Blocks that a row lacks are zeros. */
+    /** One thread's off-heap scratch space, aligned to 64 bytes. Blocks that a row lacks are zeros. */
     private final class Scratch {
         private MemorySegment room = MemorySegment.NULL;
         private int parts;

@@ -16,8 +16,8 @@ import shoal.bridge.model.Pooling;
 import shoal.codec.base.MalformedException;
 
 /**
- * The usual blocks of one layer; a family's file calls them in its order. They pass three buffers to and fro: x, the residual stream;
- * input, what a norm makes of it; delta, what attention or feed-forward give back.
+ * The usual blocks of one layer; a family's file calls them in its order. They share three buffers: x, the residual
+ * stream; input, what a norm makes of it; delta, what attention or feed-forward give back.
  */
 final class Layer extends Scope {
     final StageBlocks stage;
@@ -196,7 +196,10 @@ final class Layer extends Scope {
         return vector("attn_sinks", config.heads());
     }
 
-    /** A causal convolution of each channel. The layout keeps its last inputs under the tensor's name, which tells the taps. */
+    /**
+     * A causal convolution of each channel. The layout keeps its last inputs under the tensor's name, which determines
+     * the taps.
+     */
     Slot convolve(String name, Slot in, int dilation) {
         int part = part(name);
         int taps = stage.kept.get(part).part().size() / in.width() / dilation + 1;

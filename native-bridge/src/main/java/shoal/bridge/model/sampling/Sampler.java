@@ -16,9 +16,10 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.TokenLogprob;
 
 /**
- * Draws tokens. {@link #sample} is a pure function of logits, parameters, seed, position, the tokens before and the carried state, with
- * the same result on every machine: any stage can go on where another stopped. Definitions and order are llama.cpp's (its
- * llama-sampling.cpp, and common/sampling.cpp for the order), in doubles. A sampler keeps caches, so one thread at a time.
+ * Draws tokens. {@link #sample} is a pure function of logits, parameters, seed, position, the tokens before and the
+ * carried state, with the same result on every machine: any stage can continue where another stopped. Definitions and
+ * order are llama.cpp's (its llama-sampling.cpp, and common/sampling.cpp for the order), in doubles. A sampler keeps
+ * caches, so it is not thread-safe.
  */
 public final class Sampler {
     private static final long GOLDEN_GAMMA = 0x9e3779b97f4a7c15L;
@@ -42,7 +43,7 @@ public final class Sampler {
     }
 
     /**
-     * For one sequence.
+     * Creates a sampler for one sequence.
      *
      * @throws shoal.codec.base.MalformedException if there is a grammar that cannot be read
      * @throws IllegalArgumentException as {@link #requireTokens} does
@@ -68,7 +69,7 @@ public final class Sampler {
     }
 
     /**
-     * Without a vocabulary.
+     * Creates a sampler without a vocabulary.
      *
      * @throws IllegalArgumentException if the parameters need one
      */
@@ -79,7 +80,7 @@ public final class Sampler {
         return new Sampler(sampling, null, null);
     }
 
-    /** With the whole sequence known. */
+    /** Samples the token that follows a complete history. */
     public SampledToken sample(float[] logits, TokenHistory history, SamplingState state) {
         return sample(logits, history.size(), history, state);
     }
@@ -132,7 +133,10 @@ public final class Sampler {
                 choice.next());
     }
 
-    /** How many of the highest logits decide alone, so that {@link #sample(TopLogits, int, SamplingState)} may be asked; 0 if all may. */
+    /**
+     * Returns the k for which the top k logits suffice for {@link #sample(TopLogits, int, SamplingState)}, or 0 if all
+     * logits are needed.
+     */
     public int deciding() {
         boolean changes =
                 !sampling.logitBias().isEmpty() || sampling.penalties().isOn() || dry != null || grammar != null;
@@ -161,7 +165,7 @@ public final class Sampler {
 
     // ------------------------------------------------------------------------------------- logits that change
 
-    /** A copy with biases and penalties; the given array if there are none and no grammar. */
+    /** Returns a copy with biases and penalties applied, or the given array if there are none and no grammar. */
     private float[] changed(float[] logits, TokenHistory history) {
         boolean penalises = sampling.mirostat() == null && (sampling.penalties().isOn() || dry != null);
         if (sampling.logitBias().isEmpty() && !penalises && grammar == null) {
@@ -245,7 +249,8 @@ public final class Sampler {
             return new Choice(best, state);
         }
         float mu = mu(mirostat, state);
-        return new Choice(best, new SamplingState(mu + mirostat.eta() * mirostat.tau())); // no surprise at all
+        return new Choice(
+                best, new SamplingState(mu + mirostat.eta() * mirostat.tau())); // The token has a surprise of zero.
     }
 
     private void typical(Candidates candidates) {
@@ -316,7 +321,7 @@ public final class Sampler {
         candidates.dropFirst(last);
     }
 
-    /** Mirostat 2: what would surprise by more than mu bits is left out; mu follows the surprise that was. */
+    /** Applies mirostat 2: tokens with a surprise above mu bits are excluded, and mu follows the observed surprise. */
     private Choice surprise(
             Candidates candidates, Sampling.Mirostat mirostat, int position, SamplingState state, Draw token) {
         float mu = mu(mirostat, state);
@@ -413,7 +418,10 @@ public final class Sampler {
 
     // -------------------------------------------------------------------------------------------------- chance
 
-    /** 0..1, one excluded: SplitMix64 (Steele, Lea, Flood 2014) at a place that seed, position and purpose choose. */
+    /**
+     * Returns a number in [0, 1) from SplitMix64 (Steele, Lea, Flood 2014), at an index that seed, position and purpose
+     * determine.
+     */
     static double uniform(long seed, int position, int purpose) {
         long mixed = mix(mix(seed + GOLDEN_GAMMA) + (position + 1L + ((long) purpose << 32)) * GOLDEN_GAMMA);
         return (mixed >>> 11) * 0x1.0p-53;

@@ -20,11 +20,13 @@ import shoal.bridge.model.text.Vocabulary.Fragment;
 import shoal.codec.base.MalformedException;
 
 /**
- * Turns a conversation into the tokens of its prompt, so that only the template's own text becomes {@link ReservedTokens}.
+ * Turns a conversation into the tokens of its prompt, so that only the template's own text becomes
+ * {@link ReservedTokens}.
  *
- * <p>Before rendering, a random mark is put behind each character of the input that could begin such a token. The mark consists of
- * digits, so it passes unchanged through tojson, escaping and changes of case. In the result it shows which spellings came from the
- * input. Text is not cut at the borders of messages, so all other tokens are those of the whole prompt. Immutable; any number of threads.
+ * <p>Before rendering, a random mark is put after each character of the input that could begin such a token. The mark
+ * consists of digits, so it passes unchanged through tojson, escaping and changes of case. In the result it shows which
+ * spellings came from the input. Text is not cut at the borders of messages, so all other tokens are those of the whole
+ * prompt. Instances are immutable and thread-safe.
  */
 public final class ChatEncoder {
     private static final Pattern TAG = Pattern.compile("[<\\[][^<>\\[\\]\\n]{1,64}[>\\]]");
@@ -155,7 +157,9 @@ public final class ChatEncoder {
         };
     }
 
-    /** Lone brackets are marked too: a template that joins parts or deletes a word could complete a token behind them. */
+    /**
+     * Lone brackets are marked too: a template that joins parts or deletes a word could complete a token after them.
+     */
     private String markText(String text, String mark) {
         var marked = new StringBuilder(text.length());
         Matcher tag = TAG.matcher(text);

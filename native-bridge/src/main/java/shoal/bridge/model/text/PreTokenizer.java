@@ -12,10 +12,11 @@ import java.util.stream.Stream;
 import shoal.codec.base.MalformedException;
 
 /**
- * Cuts a text into the words that byte pairs are joined within. Each pattern cuts what the one before it left; what it does not match
- * is a word too. The patterns are those of the models' own tokenizers, as llama.cpp names them (key tokenizer.ggml.pre). In all of
- * them a repetition is over a single class and what may follow it is decided within one character, so that time is linear in the text
- * (within one run of white space or of letters each character is looked at a fixed number of times).
+ * Cuts a text into the words within which BPE merges. Each pattern cuts what the one before it left; what it does not
+ * match is a word too. The patterns are those of the models' own tokenizers, as llama.cpp names them (key
+ * tokenizer.ggml.pre). In all of them a repetition is over a single class and what may follow it is decided within one
+ * character, so that time is linear in the text (within one run of white space or of letters each character is looked
+ * at a fixed number of times).
  *
  * @param wholeWords a word that is a token is taken as it is, whatever the merges say
  * @param addsBegin whether a begin token comes first where the file says nothing
@@ -33,7 +34,10 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         CHARACTERS
     }
 
-    /** A match of this group is cut after each three digits, counted from its right end. A lookahead would take quadratic time. */
+    /**
+     * A match of this group is cut after every three digits, counted from its right end. A lookahead would take
+     * quadratic time.
+     */
     private static final String THOUSANDS = "(?<thousands>";
 
     /** As above, but before each three digits. */
@@ -49,7 +53,9 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
 
     private static final String GPT2 = "'s|'t|'re|'ve|'m|'ll|'d| ?\\p{L}+| ?\\p{N}+|" + OTHERS + TAIL;
 
-    /** Letters that are no capitals, or no small ones, of ASCII: the case of others is not asked for (llama.cpp does the same). */
+    /**
+     * Letters other than ASCII's lower case, or its upper case. As in llama.cpp, the case of other letters is ignored.
+     */
     private static final String CAPITALS = "[\\p{L}&&[^a-z]]";
 
     private static final String SMALL = "[\\p{L}&&[^A-Z]]";

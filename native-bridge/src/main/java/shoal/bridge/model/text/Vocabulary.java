@@ -95,8 +95,9 @@ final class Vocabulary {
     private static final Set<String> CHANNEL_TEXTS = Set.of("<|channel|>", "<|message|>", "<|start|>", "<|constrain|>");
 
     /**
-     * What holds where the metadata says nothing; an id of -1 is no token.
-     * @param separator put behind a text, where the family does so
+     * The values that apply where the metadata has none. An id of -1 is no token.
+     *
+     * @param separator the token after a text, in families that have one
      */
     record Defaults(int begin, int end, int unknown, int separator, boolean addsBegin, boolean addsSpacePrefix) {
         static final Defaults SENTENCE_PIECE = new Defaults(1, 2, 0, -1, true, true);
@@ -155,8 +156,8 @@ final class Vocabulary {
         for (Set<String> marks : List.of(END_TEXTS, FILL_END_TEXTS, FILL_TEXTS, CHANNEL_TEXTS)) {
             for (String text : marks) {
                 Integer id = ids.get(text);
-                // llama.cpp overrides the file's kind. A converted file's kinds are
-                // the publisher's, for whom "</s>" may be an ordinary HTML tag.
+                // llama.cpp overrides the file's kind. A converted file's kinds are the publisher's, in which "</s>"
+                // may be an ordinary HTML tag.
                 if (id != null && (listedEnds == null || kinds[id] == Kind.CONTROL) && !isHtmlTag(id, defaults)) {
                     kinds[id] = marks == CHANNEL_TEXTS ? Kind.USER_DEFINED : Kind.CONTROL;
                     if (marks == END_TEXTS || marks == FILL_END_TEXTS) {
@@ -169,7 +170,7 @@ final class Vocabulary {
         if (end != null
                 && (ids.containsKey("<|return|>") && ids.containsKey("<|call|>")
                         || ids.containsKey("<|flush|>") && ids.containsKey("<|calls|>"))) {
-            endOfGeneration.remove(end); // there it ends a message only
+            endOfGeneration.remove(end); // There it ends only a message.
         }
         for (int id = 0; id < texts.length; id++) {
             switch (kinds[id]) {
@@ -242,7 +243,7 @@ final class Vocabulary {
         return absent < size ? absent : -1;
     }
 
-    /** Phi-3's special tokens take the white space behind them with them; llama.cpp knows the model by its name. */
+    /** Phi-3's special tokens strip the white space that follows them; llama.cpp knows the model by its name. */
     private boolean[] swallowers(@Nullable String modelName) {
         boolean[] result = new boolean[texts.length];
         String name = modelName == null ? "" : modelName.toLowerCase(Locale.ROOT);
@@ -291,7 +292,8 @@ final class Vocabulary {
                         && (CHANNEL_TEXTS.contains(texts[id]) || endOfGeneration.contains(id));
     }
 
-    @Nullable Integer id(String text) {
+    @Nullable
+    Integer id(String text) {
         return ids.get(text);
     }
 
@@ -344,7 +346,10 @@ final class Vocabulary {
         record Token(int id) implements Fragment {}
     }
 
-    /** Cuts special tokens out of text, longest first or by the file's {@link TokenizerRules}. Without parseSpecial only user-defined ones. */
+    /**
+     * Cuts special tokens out of text, longest first or by the file's {@link TokenizerRules}. Without parseSpecial,
+     * only user-defined tokens are found.
+     */
     List<Fragment> split(String text, boolean parseSpecial) {
         if (segmenter != null) {
             return segmenter.split(text, parseSpecial);

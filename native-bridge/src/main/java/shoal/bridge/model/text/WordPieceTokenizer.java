@@ -9,12 +9,13 @@ import java.util.stream.IntStream;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 
 /**
- * BERT's WordPiece as llama.cpp does it (llama-vocab.cpp, llm_tokenizer_wpm): words between white space, punctuation and Chinese
- * characters alone, each spelled by the longest tokens from its left; a word that cannot be spelled is the unknown token. The text
- * does not come back from its tokens: case, accents and white space are lost.
+ * BERT's WordPiece as llama.cpp does it (llama-vocab.cpp, llm_tokenizer_wpm): words between white space, punctuation
+ * and Chinese characters alone, each spelled by the longest tokens from its left; a word that cannot be spelled is the
+ * unknown token. Decoding is lossy: case, accents and white space are lost.
  *
- * <p>A file with {@link TokenizerRules#MAX_WORD_LENGTH} follows Hugging Face's tokenizers library where the two differ: it keeps all
- * letters of a Hangul syllable and the spacing vowel signs of Indic scripts, and takes an overlong word as unknown.
+ * <p>A file with {@link TokenizerRules#MAX_WORD_LENGTH} follows Hugging Face's tokenizers library where the two differ:
+ * it keeps all letters of a Hangul syllable and the spacing vowel signs of Indic scripts, and takes an overlong word as
+ * unknown.
  */
 final class WordPieceTokenizer implements Tokenizer {
     /** In front of the first piece of a word. */
@@ -198,7 +199,8 @@ final class WordPieceTokenizer implements Tokenizer {
                 || c >= 0x20000 && c <= 0x2a6df
                 || c >= 0x2a700 && c <= 0x2b73f
                 || c >= 0x2b740 && c <= 0x2b81f
-                || c >= 0x2b920 && c <= 0x2ceaf // a block of its own begins at 2b820; the models were trained without
+                || c >= 0x2b920
+                        && c <= 0x2ceaf // A Unicode block begins at 2b820, but the models were trained with this bound.
                 || c >= 0xf900 && c <= 0xfaff
                 || c >= 0x2f800 && c <= 0x2fa1f;
     }

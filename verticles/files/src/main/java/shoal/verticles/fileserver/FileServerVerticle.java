@@ -38,9 +38,10 @@ import shoal.verticles.store.StoredFile;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Whole, verified files over HTTP: {@code GET /files/} lists them, {@code /files/NAME} (or an info-hash, or a pieces root) gives one,
- * with ranges, and {@code .torrent} behind it what it is. Asks for no secret. Where uploads are limited, what it sends waits for its
- * turn at the piece server like everybody.
+ * Serves complete, verified files over HTTP, without authentication. {@code GET /files/} lists them.
+ * {@code /files/NAME} gives one, with ranges, where NAME may also be an info-hash or a pieces root, and
+ * {@code NAME.torrent} gives its torrent. Under an upload limit, responses take turns with the piece server's other
+ * requesters.
  */
 public final class FileServerVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(FileServerVerticle.class);
@@ -84,7 +85,7 @@ public final class FileServerVerticle extends VerticleBase {
                         failure)));
     }
 
-    /** Who has no connection any more gives its place in the queue up. */
+    /** Tracks a client's connections. When the last one closes, the client loses its place in the queue. */
     private void count(HttpConnection connection) {
         String client = clientOf(connection);
         connections.merge(client, 1, Integer::sum);
@@ -101,7 +102,7 @@ public final class FileServerVerticle extends VerticleBase {
         return "http " + (address == null ? "unknown" : address.hostAddress());
     }
 
-    /** One part after another, each when its turn has come. */
+    /** Sends a file part by part, each when its turn has come. */
     private void sendInTurn(HttpServerResponse response, String client, Path file, long offset, long size) {
         if (response.closed() || response.ended()) {
             return;

@@ -147,7 +147,7 @@ final class HubClient {
         } catch (IOException failure) {
             listener.note("the earlier version is not used: " + WebClient.reason(failure));
         } catch (MalformedException noGguf) {
-            // Without both headers nothing tells where the tensors are.
+            // Without both headers, the tensors cannot be located.
         }
     }
 

@@ -76,9 +76,9 @@ public final class ModelResolver {
     }
 
     /**
-     * Brings the safetensors that a name points to, and converts nothing.
+     * Downloads the safetensors that a name points to, and converts nothing.
      *
-     * @param type null to take the one behind the name's colon, if any
+     * @param type null to take the one after the name's colon, if any
      * @param output the folder that must have room for the converted file
      */
     public Checkpoint checkpoint(String name, @Nullable FileType type, Path output) throws IOException {
@@ -139,7 +139,9 @@ public final class ModelResolver {
         return colon > 0 && existing(name.substring(0, colon)) != null;
     }
 
-    /** Another program's model of this name, unless the name means a folder here or the hub is to be asked for news. */
+    /**
+     * Another program's model of this name, unless the name means a folder here or the hub is to be asked for updates.
+     */
     private @Nullable LibraryModel listed(String name) throws IOException {
         return isTaggedFolder(name) || (settings.refresh() && name.startsWith("hf.co/"))
                 ? null

@@ -42,8 +42,9 @@ import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
 
 /**
- * One file on its way into the store: looks for {@link Sources} and goes on looking, gets the metadata from one, and then leaves
- * the pieces to a {@link PieceTransfer}. All on one context; disk and hashing on workers.
+ * Downloads one file into the store. It keeps searching for {@link Sources}, gets the metadata from one of them, and
+ * leaves the pieces to a {@link PieceTransfer}. Everything runs on one context, except disk access and hashing, which
+ * run on workers.
  */
 final class Fetch implements Sources.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
@@ -68,12 +69,12 @@ final class Fetch implements Sources.Listener {
     private final LookIn lookIn;
 
     /**
-     * What a profile says of fetching.
+     * The profile's download settings.
      *
-     * @param lookIn directories with files that are here already
-     * @param otherFiles files that other programs or stores hold; it blocks
-     * @param webSeeds web servers, asked last
-     * @param limit of all fetches together
+     * @param lookIn directories with local files to reuse
+     * @param otherFiles lists the files of other programs and stores; it blocks
+     * @param webSeeds web servers, which are asked last
+     * @param limit the rate of all downloads together
      */
     record Settings(
             int stallSeconds,
@@ -94,7 +95,7 @@ final class Fetch implements Sources.Listener {
     private @Nullable Metainfo described;
     private long lookedNanos = Long.MIN_VALUE / 2;
     private boolean looking;
-    private @Nullable String lacks; // why what is on this machine is not enough, once it has been looked through
+    private @Nullable String lacks; // Why the local files do not suffice, once they have been searched.
     private @Nullable Bitfield local;
     private boolean begun;
     private boolean lastPart;
@@ -126,7 +127,7 @@ final class Fetch implements Sources.Listener {
         return done.future();
     }
 
-    /** Nothing needs to travel. */
+    /** Completes without a transfer, because the file is already here. */
     void wasHere(StoredFile file) {
         Metainfo known = file.metainfo();
         tellWhole(known);
@@ -152,7 +153,7 @@ final class Fetch implements Sources.Listener {
         return wanted.part();
     }
 
-    /** Ends a fetch that nobody waits for, in favour of another part of its file. Returns whether it has ended. */
+    /** Ends a background download in favour of another part of its file. Returns whether it has ended. */
     boolean giveWayTo(Local.Part other) {
         if (urgency(part()) < urgency(other) && !finishing && !over) {
             gaveWay = true;
@@ -183,7 +184,7 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    /** Nobody but the lender may learn the hash of a loan. */
+    /** Only the lender may learn the hash of a loan. */
     private boolean isLoan() {
         return StoredFile.isLoan(wanted.name());
     }
@@ -193,7 +194,7 @@ final class Fetch implements Sources.Listener {
         if (over) {
             return;
         }
-        startNanos = MachineDriver.nowNanos(); // the store may have been busy until now
+        startNanos = MachineDriver.nowNanos(); // The store may have been busy until now.
         wanted.hints().forEach(sources::add);
         if (!isLoan()) {
             origins.forEach(sources::add);
@@ -211,7 +212,10 @@ final class Fetch implements Sources.Listener {
         beat();
     }
 
-    /** A torrent has told what the hash stands for. A provisional file is no answer for a fetch that waits for pieces under the true hash. */
+    /**
+     * Takes the metadata that a torrent has supplied for the hash. A provisional file does not satisfy a download that
+     * waits for pieces under the true hash.
+     */
     void described(Metainfo file) {
         if (over || metainfo != null || file.isProvisional() && !(part() instanceof Local.Part.Metadata)) {
             return;
@@ -222,7 +226,7 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    /** Nobody is there to say what the hash stands for: perhaps a file that is here does. */
+    /** Searches the local files for the hash, since no peer can resolve it. */
     private void identify() {
         identifying = true;
         vertx.executeBlocking(() -> lookIn.identify(wanted.hash(), wanted.name()), false)
@@ -243,7 +247,7 @@ final class Fetch implements Sources.Listener {
                 });
     }
 
-    /** Ends in failure, with one line. Does nothing when it is over. */
+    /** Fails the download with a one-line reason, unless it has already ended. */
     void fail(String reason) {
         if (!over) {
             String line = reason.startsWith(wanted.name() + " ") ? reason : wanted.name() + ": " + reason;
@@ -276,7 +280,7 @@ final class Fetch implements Sources.Listener {
 
     // ------------------------------------------------------------------------------------------------ sources
 
-    /** Everything that is done again and again: trying who is apart, asking on, looking for more, seeing that nothing comes. */
+    /** Does the periodic work: reconnecting, repeating queries, searching for sources and detecting a stall. */
     private void beat() {
         long now = MachineDriver.nowNanos();
         if (metainfo == null && !identifying && !deciding && now - startNanos > settings.stallSeconds * 1000L * MILLI) {
@@ -291,7 +295,7 @@ final class Fetch implements Sources.Listener {
         }
         sources.connectDue(now);
         if (metadataFrom != null && now - metadataFrom.askedNanos > ANSWER_NANOS) {
-            metadataFrom = null; // another is asked too: 2 MiB take their time on a slow line
+            metadataFrom = null; // Another source is asked too, since 2 MiB take long on a slow link.
         }
         sources.forEach(source -> {
             if (!source.isTalking()) {
@@ -307,7 +311,7 @@ final class Fetch implements Sources.Listener {
         });
     }
 
-    /** Asks the DHT who has it. Nobody answers there in a process without one: who knows no source then never will. */
+    /** Asks the DHT for providers. In a process without a DHT, a download that has no source by now never will. */
     private void look() {
         lookedNanos = MachineDriver.nowNanos();
         if (looking || isLoan()) {
@@ -344,12 +348,12 @@ final class Fetch implements Sources.Listener {
         });
     }
 
-    /** Whom the torrent verticle has asked; empty where it has nobody to ask, or does not run. */
+    /** Describes the sources that the torrent verticle has tried. The text is empty if it has none, or does not run. */
     private Future<String> torrentSources(Hash256 key) {
         return bus.ask(Addresses.TORRENT_SOURCES, key).otherwise("");
     }
 
-    /** Fails with a line that names everybody who was asked. */
+    /** Fails with a line that names every source that was tried. */
     private void failAfterAsking(String cause, String remedy) {
         torrentSources(metainfo == null ? wanted.hash() : metainfo.piecesRoot())
                 .onSuccess(others -> fail(cause + ". Asked: "
@@ -374,7 +378,7 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    // ------------------------------------------------------------------------------------------- question and answer
+    // ------------------------------------------------------------------------------------------------ queries
 
     private void ask(Source source, Source.Question question, Frame frame) {
         if (source.questions.isEmpty()) {
@@ -389,7 +393,7 @@ final class Fetch implements Sources.Listener {
         return MachineDriver.nowNanos() - startNanos < ANSWER_NANOS && sources.areHopeful();
     }
 
-    /** The next question for somebody who talks: metadata while it is unknown, then which pieces are there. */
+    /** Sends a connected source its next query: for the metadata while that is unknown, then for its pieces. */
     private void askOn(Source source) {
         boolean waits = MachineDriver.nowNanos() - source.refusedNanos < ASK_AGAIN_NANOS;
         if (!source.isTalking() || waits) {
@@ -415,7 +419,11 @@ final class Fetch implements Sources.Listener {
         }
     }
 
-    /** Takes one frame. @throws MalformedException for what no honest peer says: the stream's reader closes it */
+    /**
+     * Handles one frame.
+     *
+     * @throws MalformedException if no honest peer would send it; the reader then closes the stream
+     */
     @Override
     public void heard(Source source, Frame frame) {
         switch (frame) {
@@ -539,8 +547,8 @@ final class Fetch implements Sources.Listener {
     }
 
     /**
-     * Whether it is the metadata of what is wanted. A pieces root says nothing of a name: then the file gets the one that it was
-     * asked for under. One that a peer chose is taken only if there is no other, and if it does not hide the file.
+     * Checks that the metadata belongs to the wanted hash. A pieces root does not cover the name, so the file then gets
+     * the requested name. A peer's name is used only if there is no other, and if it does not hide the file.
      */
     private Metainfo check(byte[] info, byte[] layer) {
         Metainfo got = Metainfo.ofInfo(info, layer, store.hasher());
@@ -552,7 +560,7 @@ final class Fetch implements Sources.Listener {
                     "its metadata is that of " + got.infoHash().hash().toShortHex() + ", not of "
                             + wanted.hash().toShortHex());
         }
-        if (!wanted.mayHave(got.length())) { // else the last piece would never match
+        if (!wanted.mayHave(got.length())) { // Otherwise the last piece would never match.
             throw new MalformedException(
                     "its metadata is that of a file of " + got.length() + " bytes, not of " + wanted.size());
         }
@@ -572,8 +580,8 @@ final class Fetch implements Sources.Listener {
             other.result().onComplete(done);
             return;
         }
-        if (other != null) { // another part of the same file: what that brings need not travel twice
-            deciding = true; // nobody needs to be asked for the metadata again
+        if (other != null) { // Another part of this file is being fetched, and its pieces need not travel twice.
+            deciding = true; // The metadata is already known.
             other.result().onComplete(_ -> {
                 if (!over) {
                     accept(known);
@@ -596,7 +604,7 @@ final class Fetch implements Sources.Listener {
         if (wanted.folder() != null && !known.isProvisional()) {
             store.adoptIfThere(wanted.folder().resolve(known.name()), known.piecesRoot());
         }
-        return store.begin(known, 0); // there is room to make once it is known which pieces are needed
+        return store.begin(known, 0); // Room is made later, once the needed pieces are known.
     }
 
     // ------------------------------------------------------------------------------------------------ which pieces
@@ -621,7 +629,7 @@ final class Fetch implements Sources.Listener {
         next(begun);
     }
 
-    /** Somebody waits for these pieces. */
+    /** Prioritises pieces that a reader waits for. */
     void first(int firstPiece, int pieceCount) {
         if (transfer != null && !over) {
             transfer.first(firstPiece, pieceCount);
@@ -631,7 +639,9 @@ final class Fetch implements Sources.Listener {
     /** What is needed next and what of it is here, in the store or elsewhere on this machine. */
     private record Step(PartNeeds.Need need, StoredFile now, Bitfield found) {}
 
-    /** Goes on with what is needed beyond what is here: of a part, first the header, which says what else. */
+    /**
+     * Fetches what is still needed. For a part of a model that is first the header, which determines the other pieces.
+     */
     private void next(StoredFile here) {
         vertx.executeBlocking(() -> find(here), false).onFailure(this::failWith).onSuccess(step -> {
             if (over) {

@@ -32,7 +32,9 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
 
-/** Answers {@link Addresses#FETCH}: gets files into the store. Two who ask for the same file wait for one fetch. */
+/**
+ * Answers {@link Addresses#FETCH} by downloading files into the store. Requests for the same file share one download.
+ */
 public final class PieceFetcherVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PieceFetcherVerticle.class);
 
@@ -40,19 +42,19 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final ShardStore store;
     private final CommandBus bus;
     private final List<Endpoint> origins;
-    /** By what was asked for, and by info-hash and pieces root once they are known. */
+    /** The running downloads, by the requested hash and, once known, by info-hash and pieces root. */
     private final Map<Hash256, Fetch> running = new HashMap<>();
 
     private final Fetch.Settings settings;
     private List<TorrentLink> links = List.of();
 
-    /** @param origins whom to ask in any case: the bootstrap addresses */
+    /** @param origins the bootstrap addresses, which are always asked */
     public PieceFetcherVerticle(
             Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins) {
         this(endpoint, store, bus, profile, origins, new WebClient(System.getenv(), new HubToken(System.getenv())));
     }
 
-    /** @param web asks the web seeds */
+    /** @param web the client for web seeds */
     public PieceFetcherVerticle(
             Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Endpoint> origins, WebClient web) {
         this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(profile));
@@ -119,7 +121,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         Fetch same = running.get(wanted.hash());
         if (same != null
                 && !same.giveWayTo(
-                        wanted.part())) { // a wish for another part waits: what that brings need not travel twice
+                        wanted.part())) { // Another part waits for this download, so that no piece travels twice.
             return same.part().equals(wanted.part())
                     ? same.result()
                     : same.result().transform(_ -> fetch(wanted));
@@ -142,7 +144,9 @@ public final class PieceFetcherVerticle extends VerticleBase {
                         fetch.gaveWay() ? vertx.timer(1).compose(_ -> fetch(wanted)) : Future.failedFuture(failure));
     }
 
-    /** What the store has under the hash; a whole file that has changed or gone since is not it any more. On a worker. */
+    /**
+     * Looks the hash up in the store, ignoring a complete file that has since changed or vanished. It runs on a worker.
+     */
     private Optional<StoredFile> inStore(Local.FetchFile wanted) throws IOException {
         Optional<StoredFile> found =
                 store.find(wanted.hash()).or(() -> store.find(new InfoHash(wanted.hash()), wanted.name()));
@@ -153,7 +157,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             if (wanted.mayHave(found.get().metainfo().length())) {
                 return found;
             }
-            store.remove(found.get().piecesRoot()); // begun with somebody's wrong metadata
+            store.remove(found.get().piecesRoot()); // It was begun with a peer's wrong metadata.
             return Optional.empty();
         }
         Path path = found.get().path();
@@ -170,7 +174,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         return Optional.empty();
     }
 
-    /** A fetch has learned which file it is about: it goes on, unless another already fetches that one. */
+    /** Registers a download under its file's hashes. Returns the download that already has that file, or null. */
     private @Nullable Fetch claim(Metainfo metainfo, Fetch fetch) {
         Fetch other = running.putIfAbsent(metainfo.piecesRoot(), fetch);
         if (other != null && other != fetch) {

@@ -34,8 +34,9 @@ import shoal.verticles.peer.Lease;
 import shoal.verticles.store.ShardStore;
 
 /**
- * The pieces of one file on their way: does what {@link Download} decides with those who have joined, and hands whole pieces to the
- * store. All on the fetch's context; disk and hashing on workers.
+ * Transfers the pieces of one file. It carries out the effects of {@link Download} on the joined sources, and hands
+ * complete pieces to the store. Everything runs on the fetch's context, except disk access and hashing, which run on
+ * workers.
  */
 final class PieceTransfer {
     private static final Logger LOG = LoggerFactory.getLogger(PieceTransfer.class);
@@ -45,13 +46,13 @@ final class PieceTransfer {
 
     private static final long BATCH_BYTES = 4L << 20;
     private static final int MAX_FIRST = 64;
-    /** A datagram costs the same with many pieces in it as with one. */
+    /** Announcements are batched for this long, since a datagram costs the same for many pieces as for one. */
     private static final long GATHERING_MILLIS = 10;
 
-    /** Hash and write one file at most; more would wait for the file's lock in the system. */
+    /** The most workers that hash and write one file. More would wait for the kernel's file lock. */
     private static final int MAX_WRITERS = Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 4);
 
-    /** What the owner is told, and does. */
+    /** Callbacks to the transfer's owner. */
     interface Listener {
         void firstRequest(Source source);
 
@@ -63,7 +64,7 @@ final class PieceTransfer {
 
         void finished();
 
-        /** @param missing a picture of the pieces that lack */
+        /** @param missing the pieces that are still missing */
         void failed(String cause, Bitfield missing);
     }
 
@@ -77,7 +78,7 @@ final class PieceTransfer {
     private final RateLimit limit;
     private final Map<PeerKey, Source> joined = new HashMap<>();
     private final ArrayDeque<Whole> whole = new ArrayDeque<>();
-    /** What somebody waits for, the latest last; for a download that begins later. */
+    /** The prioritised ranges, newest last, kept for a download that starts later. */
     private final ArrayDeque<Input.Prioritise> first = new ArrayDeque<>();
 
     private int writers;
@@ -85,7 +86,7 @@ final class PieceTransfer {
     /** A piece whose bytes are all here, and not yet hashed. */
     private record Whole(PeerKey peer, Source source, int piece, Source.Piece data) {}
 
-    /** What they have, for a download that begins later. */
+    /** Each source's pieces, kept for a download that starts later. */
     private final Map<PeerKey, BitSet> holdings = new HashMap<>();
 
     private @Nullable Download download;
@@ -101,7 +102,7 @@ final class PieceTransfer {
     private long wantedBytes;
     private boolean tells;
 
-    /** A transfer that has nobody and wants nothing yet. */
+    /** Creates a transfer without sources or wanted pieces. */
     PieceTransfer(
             Vertx vertx,
             ShardStore store,
@@ -121,11 +122,11 @@ final class PieceTransfer {
     }
 
     /**
-     * Fetches these pieces, from those who have joined and will join. What was wanted before has come, or is wanted no longer.
+     * Fetches these pieces from current and future sources. This replaces any earlier request.
      *
-     * @param verified what is here
-     * @param local what was here before anything travelled, for the count
-     * @param isAll whether nothing will be wanted after these; how far it is, is told of them alone
+     * @param verified the pieces that are here
+     * @param local the pieces that were here before the transfer, for the statistics
+     * @param isAll whether this is the last request; only that one reports progress
      */
     void want(Bitfield pieces, Bitfield verified, Bitfield local, boolean isAll) {
         stop();
@@ -336,7 +337,7 @@ final class PieceTransfer {
 
     private void verify(PeerKey peer, int piece) {
         Source source = joined.get(peer);
-        if (source == null) { // banned in the same breath: its bytes are not kept
+        if (source == null) { // The source was just banned, so its bytes are dropped.
             feed(new Input.PieceRefused(peer, piece));
             return;
         }

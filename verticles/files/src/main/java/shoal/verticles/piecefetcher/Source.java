@@ -20,10 +20,13 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.peer.PeerConnection;
 
-/** Somebody who may have the file: whom to try, and once there is an answer, what was asked of it. On the fetch's context. */
+/**
+ * A peer or server that may have the file, with its connection state and open requests. It is used on the fetch's
+ * context.
+ */
 final class Source {
     enum State {
-        /** Nothing is open; tried when {@link #nextTryNanos} has come. */
+        /** No stream is open. The next attempt is at {@link #nextTryNanos}. */
         APART,
         CONNECTING,
         TALKING
@@ -44,25 +47,31 @@ final class Source {
     final ArrayDeque<Question> questions = new ArrayDeque<>();
     /** Block counts of requests not answered yet, by first block. */
     final Map<Long, Integer> requested = new HashMap<>();
-    /** Pieces that it will be told are here. */
+    /** The new local pieces that have yet to be announced to it. */
     final BitSet news = new BitSet();
     /** Bytes of pieces that were asked for. */
     private final Map<Integer, PieceBuffer> pieces = new HashMap<>();
 
     State state = State.APART;
 
-    @Nullable Contact contact;
+    @Nullable
+    Contact contact;
 
-    @Nullable NodeId id;
+    @Nullable
+    NodeId id;
 
-    @Nullable PeerKey key;
+    @Nullable
+    PeerKey key;
 
-    @Nullable PeerConnection peer;
+    @Nullable
+    PeerConnection peer;
 
-    @Nullable FrameStream stream;
+    @Nullable
+    FrameStream stream;
 
-    /** Of a web server, what speaks for it while it is talked to. */
-    @Nullable WebSeed seed;
+    /** The adapter for a web server, while it is in use. */
+    @Nullable
+    WebSeed seed;
 
     String lastWord = "not tried yet";
     long nextTryNanos;
@@ -86,9 +95,11 @@ final class Source {
     boolean useless;
 
     private static final class PieceBuffer {
-        @Nullable ByteBuffer bytes;
+        @Nullable
+        ByteBuffer bytes;
 
-        @Nullable Lease lease;
+        @Nullable
+        Lease lease;
 
         void set(ByteBuffer newBytes, @Nullable Lease newLease) {
             release();
@@ -105,7 +116,7 @@ final class Source {
         }
     }
 
-    /** The bytes of one piece; who takes it closes it when nobody reads them any more. */
+    /** The bytes of one piece. The consumer closes it once the bytes are no longer read. */
     record Piece(ByteBuffer bytes, @Nullable Lease lease) implements AutoCloseable {
         @Override
         public void close() {
@@ -170,7 +181,7 @@ final class Source {
         }
     }
 
-    /** Nothing of an earlier stream counts any more. */
+    /** Discards the state of an earlier stream. */
     void reset() {
         if (stranger && peer != null) {
             peer.close();
@@ -251,7 +262,7 @@ final class Source {
         return new Piece(buffer.bytes.duplicate(), buffer.lease);
     }
 
-    /** Who it is, as far as that is known, for a reader. */
+    /** Describes the source for the user, as far as it is known. */
     @Override
     public String toString() {
         if (foreign != null) {

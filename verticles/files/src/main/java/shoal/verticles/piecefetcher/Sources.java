@@ -27,14 +27,14 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /**
- * Everybody who may have the file: one for each id, tried again and again with longer pauses, at most one stream to each. What is
- * said on the streams is the owner's. On the fetch's context.
+ * The peers and servers that may have the file. There is one source per id, with at most one stream, and it is retried
+ * with backoff. The owner handles the streams' messages. This class runs on the fetch's context.
  */
 final class Sources {
     private static final long MILLI = 1_000_000L;
     private static final long FIRST_RETRY_NANOS = 500 * MILLI;
     private static final int MAX_RETRY_DOUBLINGS = 5;
-    /** Who is tried again within this has only just gone. */
+    /** A source whose retry is due within this time has only just disconnected. */
     private static final long SOON_NANOS = 2_000 * MILLI;
 
     /** What the owner is told. */
@@ -44,7 +44,11 @@ final class Sources {
 
         void heard(Source source, Frame frame);
 
-        /** The stream is gone. @param wasJoined it was known what the source has */
+        /**
+         * The stream is gone.
+         *
+         * @param wasJoined whether the source's pieces were known
+         */
         void left(Source source, boolean wasJoined);
     }
 
@@ -54,14 +58,14 @@ final class Sources {
     private final Supplier<@Nullable Metainfo> known;
     private final List<Source> all = new ArrayList<>();
     private final Map<NodeId, PeerKey> keys = new HashMap<>();
-    /** Who was forgotten, and until when it is not taken in again. */
+    /** The evicted sources, with the time before which each is not added again. */
     private final Map<NodeId, Long> pausing = new HashMap<>();
 
     private long nextKey;
     private boolean over;
 
     /**
-     * @param max sources known at once: the budget of connections
+     * @param max the most sources at once, which is the connection budget
      * @param known the file's metadata, once that is here
      */
     Sources(Peers endpoint, int max, Listener listener, Supplier<@Nullable Metainfo> known) {
@@ -72,8 +76,8 @@ final class Sources {
     }
 
     /**
-     * One source for each id; somebody who is not connected may have moved. Where all places are taken, somebody who is out of reach or
-     * banned gives up its own.
+     * Adds a peer, or updates the address of a disconnected one. If all places are taken, an unreachable or banned
+     * source is evicted.
      */
     void add(Contact contact) {
         if (contact.id().equals(endpoint.nodeId())) {
@@ -94,7 +98,10 @@ final class Sources {
         }
     }
 
-    /** Forgets who would be tried again last, unless that is soon, and says whether there was one. Who was named by address stays. */
+    /**
+     * Evicts the source with the latest retry time, unless that is soon, and returns whether it did. Sources that were
+     * given by address stay.
+     */
     private boolean giveUpOne(long nowNanos) {
         @Nullable Source last = null;
         for (Source source : all) {
@@ -110,7 +117,7 @@ final class Sources {
         return all.remove(last);
     }
 
-    /** Somebody of whom only the address is known. */
+    /** Adds a peer of which only the address is known. */
     void add(Endpoint address) {
         if (all.size() < max) {
             all.add(new Source(null, address));
@@ -126,7 +133,7 @@ final class Sources {
         }
     }
 
-    /** A web server. One that is known already learns the torrent's files, and is tried again at once. */
+    /** Adds a web server. One that is known already learns the torrent's files, and is tried again at once. */
     void add(WebServer web) {
         for (Source source : all) {
             if (source.web != null && source.web.address().equals(web.address())) {
@@ -156,7 +163,7 @@ final class Sources {
         return all.isEmpty();
     }
 
-    /** Whether a peer may yet answer that has not been heard of. */
+    /** Returns whether a peer that has not answered yet may still do so. */
     boolean areHopeful() {
         return all.stream().anyMatch(Source::isHopeful);
     }
@@ -165,7 +172,7 @@ final class Sources {
         List.copyOf(all).forEach(action);
     }
 
-    /** Tries those again whose pause is over. */
+    /** Retries the sources whose backoff has ended. */
     void connectDue(long nowNanos) {
         forEach(source -> {
             if (source.state == Source.State.APART && nowNanos >= source.nextTryNanos) {
@@ -270,7 +277,7 @@ final class Sources {
         }
     }
 
-    /** No stream is open to it any more; it is tried again later, each time after a longer pause. */
+    /** Marks a source as disconnected, and schedules its retry with backoff. */
     private void apart(Source source, String why) {
         boolean wasJoined = source.joined;
         source.reset();
@@ -295,7 +302,7 @@ final class Sources {
         drop(source, why);
     }
 
-    /** Closes all streams. Nothing is told after this. */
+    /** Closes all streams. The listener gets no calls after this. */
     void end() {
         over = true;
         for (Source source : all) {
@@ -307,7 +314,7 @@ final class Sources {
         }
     }
 
-    /** Who was asked, and what came of it, for a reader. */
+    /** Describes each source and its outcome, for the user. */
     @Override
     public String toString() {
         return all.isEmpty()

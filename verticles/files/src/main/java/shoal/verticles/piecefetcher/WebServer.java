@@ -23,9 +23,9 @@ import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
 /**
- * One web seed's requests during one fetch: ranges of the file (RFC 9110, section 14), and the .torrent beside it. As in BEP 19, a path
- * that ends with a slash is a folder. It outlives each {@link WebSeed}, so a signed target and a lowered limit survive a pause.
- * Requests block; thread-safe.
+ * One web seed's requests during one fetch: ranges of the file (RFC 9110, section 14), and the .torrent beside it. As
+ * in BEP 19, a path that ends with a slash is a folder. It outlives each {@link WebSeed}, so a signed target and a
+ * lowered limit survive a pause. Requests block, and the class is thread-safe.
  */
 final class WebServer {
     private static final int MAX_CONCURRENT = 6;
@@ -62,7 +62,7 @@ final class WebServer {
         return address;
     }
 
-    /** Says whether that changes what is asked for. */
+    /** Adopts the other seed's file list, and returns whether that changes the requests. */
     boolean takeFilesOf(WebServer other) {
         boolean differs = !other.parts.isEmpty() && !parts.equals(other.parts);
         parts = differs ? other.parts : parts;

@@ -31,8 +31,8 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * What is handed out: whole files and the verified pieces of partial ones, by pieces root and info-hash, and told to the DHT. On
- * the verticle's context.
+ * The index of what this process serves: complete files and the verified pieces of partial ones, by pieces root and
+ * info-hash. It announces them in the DHT, and runs on the verticle's context.
  */
 final class Catalog {
     private static final Logger LOG = LoggerFactory.getLogger(Catalog.class);
@@ -53,7 +53,7 @@ final class Catalog {
         this.profile = profile;
     }
 
-    /** What was here before the process: taken up, and told in one go. */
+    /** Adds and announces the files that were here before the process started. */
     void addAtStart(List<StoredFile> found) {
         found.stream().filter(file -> !file.metainfo().isProvisional()).forEach(this::take);
         seeded.values().stream().filter(file -> !file.isWhole()).forEach(file -> register(file.metainfo));
@@ -97,7 +97,7 @@ final class Catalog {
         LOG.info("[TORRENT] ✓ Seeding {}: {} (hash: {})", kind, name, file.infoHash());
     }
 
-    /** Takes up what the store has; says whether a whole file has come by it, or another name for one. */
+    /** Records a stored file, and returns whether that added a complete file or a new name for one. */
     private boolean take(StoredFile file) {
         Seeded known = seeded.get(file.piecesRoot());
         boolean wasWhole = known != null && known.isWhole();
@@ -126,7 +126,7 @@ final class Catalog {
         return now.isWhole() && !isKnown;
     }
 
-    /** Takes up what the store has, and tells the DHT of what is new. */
+    /** Records a stored file, and announces it in the DHT if it is new. */
     void add(StoredFile file) {
         if (file.metainfo().isProvisional()) {
             return; // Shoal's peers could not verify it.
@@ -146,7 +146,7 @@ final class Catalog {
         }
     }
 
-    /** Tells the DHT. Where no DHT runs in this process yet, asks again for a while; seeding does not depend on it. */
+    /** Announces a file in the DHT, and retries for a while if no DHT runs yet. Seeding does not depend on it. */
     private Future<?> register(Metainfo file) {
         String role = profile.role();
         byte[] payload = (role == null ? "" : role).getBytes(StandardCharsets.UTF_8);
@@ -174,7 +174,10 @@ final class Catalog {
         });
     }
 
-    /** Who follows it is left, and learns when it asks again whether the file has come back: it may have changed its time alone. */
+    /**
+     * Forgets a file without notifying its followers. Their next request shows whether it is back, since only its time
+     * may have changed.
+     */
     void forget(Hash256 root) {
         Seeded gone = seeded.remove(root);
         if (gone != null) {
@@ -210,7 +213,7 @@ final class Catalog {
         return new Local.FileStored(file.piecesRoot(), file.infoHash().hash(), file.name(), file.length());
     }
 
-    /** A file could not be read: if the store has let go of it, so does this. */
+    /** Forgets an unreadable file if the store has forgotten it. */
     void recheck(Hash256 root) {
         vertx.executeBlocking(() -> store.find(root).isEmpty(), false).onSuccess(gone -> {
             if (gone) {
@@ -232,7 +235,7 @@ final class Catalog {
         }
     }
 
-    /** What the store has under a pieces root or an info-hash, taken up. */
+    /** Looks up a pieces root or info-hash in the store, and records the result. */
     Future<@Nullable Seeded> lookUp(Hash256 hash) {
         return vertx.executeBlocking(() -> store.find(hash).or(() -> store.find(new InfoHash(hash))), false)
                 .map(found -> {
@@ -255,8 +258,9 @@ final class Catalog {
                                 false));
     }
 
-    /** By pieces root or info-hash, if it has been taken up. */
-    @Nullable Seeded known(Hash256 hash) {
+    /** Returns the recorded file with this pieces root or info-hash, if any. */
+    @Nullable
+    Seeded known(Hash256 hash) {
         Seeded file = seeded.get(hash);
         return file != null
                 ? file
@@ -267,11 +271,12 @@ final class Catalog {
     }
 
     /** By pieces root. */
-    @Nullable Seeded at(Hash256 root) {
+    @Nullable
+    Seeded at(Hash256 root) {
         return seeded.get(root);
     }
 
-    /** It asks for nothing any more, and nobody can ask it. */
+    /** Removes a requester that has disconnected, so that no peer is redirected to it. */
     void left(PeerKey requester) {
         seeded.values().forEach(file -> {
             if (file.firstCopies != null) {

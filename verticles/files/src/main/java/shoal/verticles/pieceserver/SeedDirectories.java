@@ -26,8 +26,9 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * The directories whose files are handed out, and single files that are: those that are put there while the process runs are hashed
- * and seeded too, those that are changed again under their new hash, those that are taken away no longer. On the verticle's context; the looking and hashing on workers.
+ * Seeds the files of some directories, and single files. While the process runs, new files are hashed and seeded,
+ * changed ones are seeded under their new hash, and removed ones are withdrawn. It runs on the verticle's context, and
+ * uses workers for scanning and hashing.
  */
 final class SeedDirectories {
     private static final Logger LOG = LoggerFactory.getLogger(SeedDirectories.class);
@@ -42,7 +43,7 @@ final class SeedDirectories {
     private final Vertx vertx;
     private final ShardStore store;
     private final Catalog catalog;
-    private final @Nullable JoinedSets sets; // null where only single files are seeded
+    private final @Nullable JoinedSets sets; // Null where only single files are seeded.
     private final SeedWatch watch;
     private final @Nullable Path tree;
     private final Map<Path, Metainfo> watched = new HashMap<>();
@@ -68,7 +69,7 @@ final class SeedDirectories {
         watch = new SeedWatch(List.copyOf(directories), List.copyOf(files), tree, LOG::info);
     }
 
-    /** Hashes what is there now, and looks again from then on. */
+    /** Hashes the current files, and starts the periodic scan. */
     Future<Void> start() {
         return vertx.executeBlocking(() -> {
                     var here = store.list();
@@ -94,7 +95,7 @@ final class SeedDirectories {
         return sets == null ? Future.succeededFuture() : sets.update(watched);
     }
 
-    /** Looks no more: the process may end, and have no workers left. */
+    /** Stops scanning, since an ending process may have no workers left. */
     void stop() {
         over = true;
         vertx.cancelTimer(timer);
@@ -112,12 +113,13 @@ final class SeedDirectories {
         Map<Path, Metainfo> told = Map.copyOf(watched);
         vertx.executeBlocking(() -> {
                     store.sweep();
-                    List<Path> orphans = told.entrySet().stream() // known from another place, where they are no more
-                            .filter(entry ->
-                                    store.find(entry.getValue().piecesRoot()).isEmpty()
+                    List<Path> orphans =
+                            told.entrySet().stream() // These were known under another path, which no longer holds them.
+                                    .filter(entry -> store.find(entry.getValue().piecesRoot())
+                                                    .isEmpty()
                                             && Files.isRegularFile(entry.getKey()))
-                            .map(Map.Entry::getKey)
-                            .toList();
+                                    .map(Map.Entry::getKey)
+                                    .toList();
                     orphans.forEach(watch::forget);
                     long begun = System.nanoTime();
                     SeedWatch.Change change = watch.look();
@@ -159,7 +161,7 @@ final class SeedDirectories {
                 adopted.add(new Adopted(file, stored));
             } catch (MalformedException refused) {
                 LOG.warn("{} is not seeded: {}", file, refused.getMessage());
-            } catch (IOException changing) { // or not readable: looked at again
+            } catch (IOException changing) { // The file is changing or unreadable, so the next scan tries again.
                 String reason =
                         changing instanceof AccessDeniedException ? "this user cannot read it" : changing.getMessage();
                 if (complained.add(file + ": " + reason)) {
@@ -193,7 +195,7 @@ final class SeedDirectories {
                 });
     }
 
-    /** Nothing lies any more where this lay, or something new does. If the same bytes have other names, these are looked at anew. */
+    /** Withdraws a file that was removed or replaced. Other names of the same content are scanned again. */
     private void lost(Metainfo file) {
         Hash256 root = file.piecesRoot();
         boolean isElsewhere = watched.containsValue(file);

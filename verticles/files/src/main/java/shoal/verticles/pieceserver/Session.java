@@ -20,14 +20,17 @@ import shoal.codec.wire.Right;
 import shoal.verticles.peer.FrameStream;
 
 /**
- * One peer's stream of questions. File lists, metadata and bitfields are answered in the order in which they were asked; pieces
- * come when their turn has come. On the verticle's context.
+ * One peer's stream of requests. File lists, metadata and bitfields are answered in order, and pieces when their turn
+ * comes. It runs on the verticle's context.
  */
 final class Session {
     private static final Logger LOG = LoggerFactory.getLogger(Session.class);
-    /** Answers, refusals and news that the transport has not taken yet: a peer that asks and never reads ends here. */
+    /**
+     * The most answers, refusals and announcements that may wait for the transport. A peer that never reads is dropped
+     * at this limit.
+     */
     private static final int MAX_UNSENT = 4096;
-    /** A datagram costs the same with many pieces in it as with one. */
+    /** Announcements are batched for this long, since a datagram costs the same for many pieces as for one. */
     private static final long GATHERING_MILLIS = 10;
 
     private final FrameStream stream;
@@ -35,7 +38,7 @@ final class Session {
     private final Catalog catalog;
     private final Map<Seeded, BitSet> news = new HashMap<>();
     private Future<Void> lastAnswer = Future.succeededFuture();
-    /** The file that it follows as soon as the answer is on its way that tells what is here of it. */
+    /** The file that the peer follows, from the moment its bitfield is sent. */
     private @Nullable Seeded follows;
 
     private int unsent;
@@ -120,11 +123,12 @@ final class Session {
     }
 
     /** Where others reach the peer; null if it takes no connections. */
-    @Nullable Contact contact() {
+    @Nullable
+    Contact contact() {
         return stream.peer().isReachable() ? stream.peer().contact() : null;
     }
 
-    /** Sends what the peer can do without, unless it is behind with reading. */
+    /** Sends an optional frame, unless the peer is behind with reading. */
     void hint(Frame frame) {
         if (!closed && !stream.isFull()) {
             send(frame);
@@ -140,7 +144,10 @@ final class Session {
         return new Frame.Refused(ErrorCode.NOT_FOUND, "no file " + hash.toShortHex() + " is here");
     }
 
-    /** One after another: the next is made when the transport has taken the one before, for an answer may be large and a question is not. */
+    /**
+     * Queues an answer. Each is built only after the transport has taken the previous one, because a small request may
+     * have a large answer.
+     */
     private void answer(Supplier<Future<Frame>> question) {
         if (!count()) {
             return;
@@ -165,7 +172,7 @@ final class Session {
         send(new Frame.PieceRefused(asked.piecesRoot(), asked.firstBlock(), code));
     }
 
-    /** The piece is told in a moment, together with others, or when the stream has room again. */
+    /** Announces a piece shortly, batched with others, or when the stream has room again. */
     void tellHave(Seeded file, int piece) {
         if (closed) {
             return;
@@ -197,7 +204,7 @@ final class Session {
         return sending.get().onComplete(_ -> stream.context().runOnContext(_ -> unsent--));
     }
 
-    /** Says whether one more may wait to be sent; if not, the stream is given up. */
+    /** Returns whether one more frame may wait to be sent. If not, it resets the stream. */
     private boolean count() {
         if (++unsent <= MAX_UNSENT) {
             return true;

@@ -30,8 +30,8 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 
 /**
- * Who asks for pieces, and the answers on their way: streams come in, {@link UploadScheduler} decides whose turn it is, pieces are
- * read on workers. On the verticle's context.
+ * Serves piece requests. Streams come in, {@link UploadScheduler} chooses the next request, and workers read the
+ * pieces. It runs on the verticle's context.
  */
 final class Uploads {
     private static final Logger LOG = LoggerFactory.getLogger(Uploads.class);
@@ -48,15 +48,15 @@ final class Uploads {
     private final Map<PeerKey, NodeId> requesterIds = new HashMap<>();
     private final Map<Long, Request> requests = new HashMap<>();
     private final Set<Session> sessions = new HashSet<>();
-    /** Who asked and did not read, which holds room for others as long as it is borne. */
+    /** Peers that requested pieces and did not read them, which blocks memory that other peers need. */
     private final Bans<NodeId> deaf = new Bans<>();
 
     private final AtomicLong sentBytes = new AtomicLong();
-    /** Those of this process who send by another way than a stream, each under a name for whom it sends to. */
+    /** Senders in this process that use another transport, keyed by their recipient's name. */
     private final Map<String, PeerKey> others = new HashMap<>();
 
     private final Map<Long, Turn> turns = new HashMap<>();
-    /** Who waits until there are no sessions. */
+    /** The promises that complete when no session is left. */
     private final List<Promise<Void>> leaving = new ArrayList<>();
 
     private long nextKey;
@@ -84,7 +84,10 @@ final class Uploads {
             int firstPiece,
             int pieceCount,
             BitSet cancelled) {
-        /** The requester wants some pieces of it no longer; says whether it wants none. Too late once it is being sent. */
+        /**
+         * Removes pieces from the request, and returns whether none are left. This has no effect once sending has
+         * begun.
+         */
         boolean cancel(Frame.CancelRequest cancel) {
             long from = Math.max(cancel.firstBlock(), asked.firstBlock()) - asked.firstBlock();
             long to = Math.min(cancel.firstBlock() + cancel.blockCount(), asked.firstBlock() + asked.blockCount())
@@ -117,7 +120,7 @@ final class Uploads {
                 vertx, new UploadScheduler(settings), new UploadScheduler.Input.Tick(), this::carryOut);
     }
 
-    /** Gives up all streams, so that nobody waits for an answer; says whether there were any. */
+    /** Resets all streams, so that no peer waits for an answer. Returns whether there were any. */
     boolean stop() {
         stopped = true;
         scheduler.stop();
@@ -126,7 +129,7 @@ final class Uploads {
         return any;
     }
 
-    /** Succeeds as soon as nobody has a stream here. */
+    /** Succeeds as soon as no stream is open. */
     Future<Void> alone() {
         if (sessions.isEmpty()) {
             return Future.succeededFuture();
@@ -136,7 +139,7 @@ final class Uploads {
         return alone.future();
     }
 
-    /** Bytes of pieces that the transport has taken, of all requests together. For any thread. */
+    /** Returns the total of piece bytes that the transport has taken. Any thread may call this. */
     long sentBytes() {
         return sentBytes.get();
     }
@@ -161,7 +164,7 @@ final class Uploads {
         sessions.add(session);
         stream.onClose(() -> {
             long now = MachineDriver.nowNanos();
-            if (session.isDeaf() && !deaf.has(peer, now)) { // once for all of its streams
+            if (session.isDeaf() && !deaf.has(peer, now)) { // The ban applies once for all of its streams.
                 deaf.add(peer, now);
             }
             closed(session, requester);
@@ -208,7 +211,7 @@ final class Uploads {
         scheduler.feed(new UploadScheduler.Input.Requested(session.key(), request, bytes));
     }
 
-    /** What a requester has, others can ask it for. */
+    /** Records a requester's pieces, so that other peers can be redirected to it. */
     private void told(Session session, Frame.Have have) {
         Seeded file = catalog.at(have.piecesRoot());
         if (file != null) {
@@ -220,7 +223,9 @@ final class Uploads {
         withdraw(session, request -> request.asked.piecesRoot().equals(cancel.piecesRoot()) && request.cancel(cancel));
     }
 
-    /** Takes them all away before the scheduler learns of one: it may answer with the turn of another. */
+    /**
+     * Removes all these requests before the scheduler learns of any, since it could otherwise schedule another of them.
+     */
     private void withdraw(Session session, Predicate<Request> unwanted) {
         var gone = new ArrayList<Long>();
         requests.forEach((number, request) -> {
@@ -233,7 +238,7 @@ final class Uploads {
         gone.forEach(number -> scheduler.feed(new UploadScheduler.Input.Withdrawn(session.key(), number)));
     }
 
-    /** Somebody of this process wants to send bytes its own way: its turn comes as anybody's. */
+    /** Queues an upload that uses another transport. It takes turns like any other. */
     Future<Local.UploadTurn> ask(Local.AskUpload wish) {
         PeerKey key = others.computeIfAbsent(wish.to(), _ -> new PeerKey(nextKey++));
         var turn = new Turn(key, Promise.promise());
@@ -276,7 +281,7 @@ final class Uploads {
         }
     }
 
-    /** With its streams go the pieces that it was promised, and the memory of those on their way. */
+    /** Closes a peer's streams, which frees its reserved pieces and the memory of those in flight. */
     private void drop(PeerKey peer) {
         List<Turn> its =
                 turns.values().stream().filter(turn -> turn.to.equals(peer)).toList();
@@ -289,7 +294,10 @@ final class Uploads {
         }
     }
 
-    /** Reads on a worker, and reports when the transport has taken the bytes: so no more is read than it is busy with. */
+    /**
+     * Reads on a worker, and reports when the transport has taken the bytes, so that reading never runs ahead of
+     * sending.
+     */
     private void send(PeerKey peer, long number) {
         Turn turn = turns.get(number);
         if (turn != null) {
@@ -304,7 +312,7 @@ final class Uploads {
         Frame.RequestPiece asked = request.asked;
         vertx.executeBlocking(() -> read(request), false)
                 .onFailure(failure -> {
-                    if (stopped) { // a worker was interrupted, and nobody waits for the piece
+                    if (stopped) { // A worker was interrupted, and the piece is no longer needed.
                         return;
                     }
                     LOG.warn("[TORRENT] cannot read a piece: {}", failure.getMessage());
@@ -321,8 +329,8 @@ final class Uploads {
     }
 
     /**
-     * In parts of some pieces, one for each frame, so that the receiver can hash the first while the last are on their way. Each lies in
-     * memory of its own, which is free for the next as soon as the transport has taken it. On a worker.
+     * Reads a request on a worker, in one buffer per frame. The receiver can then hash the first frame while the last
+     * is in flight, and each buffer is reusable as soon as the transport has taken it.
      */
     private List<Lease> read(Request request) throws IOException {
         Frame.RequestPiece asked = request.asked;

@@ -26,7 +26,10 @@ import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
-/** The files that come on one stream, one after another. On the stream's context; disk and hashing on workers. */
+/**
+ * Receives the files of one stream, one after another. It runs on the stream's context, and uses workers for disk
+ * access and hashing.
+ */
 final class PushReceiver {
     private static final Logger LOG = LoggerFactory.getLogger(PushReceiver.class);
     private static final String USE = "being pushed";

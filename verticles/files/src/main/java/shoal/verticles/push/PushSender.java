@@ -24,7 +24,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 
-/** Uploads files on one stream, one after another; what is there already does not travel. */
+/** Uploads files on one stream, one after another, and skips the pieces that the receiver has. */
 public final class PushSender {
     private static final long WINDOW_BYTES = 8L << 20;
 
@@ -46,10 +46,10 @@ public final class PushSender {
     }
 
     /**
-     * What became of a file.
+     * The result of one upload.
      *
-     * @param name under which it is seeded now
-     * @param sentBytes that travelled
+     * @param name the name under which the file is now seeded
+     * @param sentBytes the bytes that were transferred
      */
     public record Pushed(String name, Hash256 infoHash, long sentBytes) {}
 
@@ -74,9 +74,9 @@ public final class PushSender {
     }
 
     /**
-     * Uploads a file; the one before must be done.
+     * Uploads a file; the previous one must have finished.
      *
-     * @param progress is told how many bytes are there
+     * @param progress receives how many bytes are there
      */
     public Future<Pushed> push(Path path, Metainfo metainfo, LongConsumer progress) {
         return vertx.executeBlocking(() -> FileChannel.open(path, StandardOpenOption.READ), false)
@@ -154,7 +154,7 @@ public final class PushSender {
         }
     }
 
-    /** One piece after another is read; several are on their way. */
+    /** Reads piece after piece, keeping several in flight. */
     private void sendOn(Upload upload) {
         Pieces pieces = upload.metainfo.pieces();
         int piece = upload.there.nextClearBit(upload.next);

@@ -27,14 +27,14 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
-/** Hashes of files and pieces: what a file is, and which of its pieces are right. */
+/** Hashes files and pieces, to identify a file and to find its correct pieces. */
 public final class FileHasher {
     private static final int BUFFER_BYTES = 1 << 20; // whole blocks
-    /** Of a larger file each thread takes so much at a time; and whole pieces, whose trees it hashes side by side. */
+    /** Each thread takes this much of a large file at a time, rounded to whole pieces. */
     private static final int SHARE_BYTES = 4 << 20;
 
     private static final long LARGE_BYTES = 64L << 20;
-    private static final int MAX_THREADS = 8; // more would wait for memory or disk
+    private static final int MAX_THREADS = 8; // More threads would wait for memory or disk.
 
     private final BlockHasher hasher;
 
@@ -46,12 +46,20 @@ public final class FileHasher {
         return hasher;
     }
 
-    /** One pass over a file; where it lies becomes its name. @throws IOException if it is empty, or changes meanwhile */
+    /**
+     * Hashes a file in one pass, and names it after its path.
+     *
+     * @throws IOException if it is empty, or changes meanwhile
+     */
     public Metainfo hash(Path file) throws IOException {
         return hash(file, Fingerprint.of(file));
     }
 
-    /** The same over a file that looked like this; where it lies becomes its name. @throws IOException if it changes meanwhile */
+    /**
+     * Hashes a file with this fingerprint, and names it after its path.
+     *
+     * @throws IOException if it changes meanwhile
+     */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
         if (before.size() == 0) {
             throw new IOException(path + " is empty; there is nothing to share.");
@@ -86,7 +94,7 @@ public final class FileHasher {
     }
 
     /**
-     * The same by several threads.
+     * Hashes a file on several threads.
      *
      * @param pieces more than one
      * @param shareBytes what a thread takes at a time, rounded up to whole pieces
@@ -120,7 +128,7 @@ public final class FileHasher {
         return new MerkleTree.Result(pieces, MerkleTree.rootOfLayer(pieces, layer, hasher), layer);
     }
 
-    /** Of count pieces from first on the hashes go to their places in layer. */
+    /** Hashes count pieces from first on, into their places in layer. */
     private void hashShare(
             FileChannel channel, Path path, Pieces pieces, int first, int count, ByteBuffer buffer, byte[] layer)
             throws IOException {
@@ -164,7 +172,7 @@ public final class FileHasher {
         }
     }
 
-    /** The next bytes of a file; whole blocks, but at its end. */
+    /** Adds the next bytes of a file, which must be whole blocks except at its end. */
     void add(MerkleTree tree, ByteBuffer bytes) {
         tree.add(bytes, hasher);
     }
@@ -178,18 +186,18 @@ public final class FileHasher {
         }
     }
 
-    /** The pieces that a file has not, or not with the hashes of metainfo, in order. */
+    /** Returns the pieces that a file lacks or has with a wrong hash, in order. */
     public List<Integer> wrongPieces(Path file, Metainfo metainfo) throws IOException {
         Bitfield all = Bitfield.all(metainfo.pieces().count());
         return all.minus(verify(file, metainfo)).toBitSet().stream().boxed().toList();
     }
 
-    /** Which pieces of a file have the hashes of metainfo; pieces past its end have not. */
+    /** Returns the pieces of a file that match the metainfo. Pieces past the file's end do not. */
     Bitfield verify(Path file, Metainfo metainfo) throws IOException {
         Pieces pieces = metainfo.pieces();
         int together = metainfo.isProvisional()
                 ? 1
-                : Math.max(1, SHARE_BYTES / pieces.pieceLength()); // their blocks are hashed side by side
+                : Math.max(1, SHARE_BYTES / pieces.pieceLength()); // Their blocks are hashed together.
         var right = new BitSet();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             long size = channel.size();

@@ -30,8 +30,8 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * Finds files that are on this machine already, under any name, by content: those of the right size or with the right first piece,
- * then by the hashes of all pieces. What a file turned out to be is remembered with its size, time and inode. Blocking.
+ * Finds files that are already on this machine, by content and under any name. Candidates have the right size or first
+ * piece, and are then hashed in full. The result is cached by size, time and inode. All methods block.
  */
 public final class LookIn {
     private static final Logger LOG = LoggerFactory.getLogger(LookIn.class);
@@ -48,7 +48,7 @@ public final class LookIn {
     /** A file with pieces of the one that is wanted. */
     record Match(Path path, Fingerprint fingerprint, Bitfield pieces) {}
 
-    /** @param directories looked through with all below them; those that are gone have nothing */
+    /** @param directories these are searched recursively; missing ones are ignored */
     public LookIn(ShardStore store, List<Path> directories) {
         this(store, directories, List::of);
     }
@@ -62,8 +62,8 @@ public final class LookIn {
     }
 
     /**
-     * The file whose pieces root this is, or whose info-hash under its name, that of what it links to, or this one: every GGUF file is
-     * hashed for it, once.
+     * Finds the file with this pieces root, or with this info-hash under its own name, its link target's name or the
+     * given name. Every GGUF file is hashed for that, once.
      */
     public Optional<Metainfo> identify(Hash256 hash, String name) throws IOException {
         for (Path file : candidates()) {
@@ -149,11 +149,11 @@ public final class LookIn {
     }
 
     /**
-     * Takes what is found of a file that has been {@link ShardStore#begin begun}: a whole file is served and mapped from where it
-     * lies; else room is made for the wanted pieces, and those that others have are copied.
+     * Reuses local data for a {@link ShardStore#begin begun} file. A complete file is served and mapped in place.
+     * Otherwise room is made for the wanted pieces, and matching ones are copied.
      *
-     * @param taken is told the bytes of each piece
-     * @throws IOException if there is not the room
+     * @param taken receives the size of each copied piece
+     * @throws IOException if there is no room
      */
     public StoredFile take(Metainfo wanted, Bitfield pieces, LongConsumer taken) throws IOException {
         StoredFile here = store.find(wanted.piecesRoot()).orElseThrow();
@@ -214,7 +214,7 @@ public final class LookIn {
         }
     }
 
-    /** Which pieces of wanted the file has; null if neither size nor first piece are right. */
+    /** Returns the wanted pieces that the file has, or null if neither its size nor its first piece matches. */
     private @Nullable Match match(Path file, Metainfo wanted) throws IOException {
         Fingerprint now = Fingerprint.of(file);
         boolean sameSize = now.size() == wanted.length();

@@ -25,18 +25,19 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * The files of one process: whole ones under {@code shards}, partial ones under {@code partial}, and what is known of
- * files anywhere under {@code known}, so that nothing unchanged is hashed twice. Every method blocks on disk: call it from
- * a worker or virtual thread, never from an event loop. Safe for several threads.
+ * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
+ * {@code known} caches the hashes of files anywhere, so that an unchanged file is hashed only once.
+ *
+ * <p>This class is thread-safe. Every method blocks on disk, so never call one from an event loop.
  */
 public final class ShardStore implements AutoCloseable {
     /**
-     * Data is forced to disk so often, while more is written. What came since is hashed again after a crash, which takes a small part of
-     * the time that it took to come.
+     * The interval at which a growing file is forced to disk. Newer data is rehashed after a crash, which is much
+     * faster than downloading it.
      */
     private static final long SYNC_EVERY_NANOS = 10_000_000_000L;
 
-    /** A file that has become whole is forced to disk so much later, unless the store is closed before. */
+    /** A completed file is forced to disk after this delay, or when the store closes. */
     private static final long SETTLE_MILLIS = 2_000;
 
     private final Path root;
@@ -50,9 +51,11 @@ public final class ShardStore implements AutoCloseable {
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
     private volatile long quotaBytes;
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
-    /** What each info-hash stands for that a file was taken up or asked for under: the same content may have several names. */
+    /**
+     * The metadata of every info-hash under which a file was adopted or requested. One content may have several names.
+     */
     private final Map<InfoHash, Metainfo> names = new HashMap<>();
-    /** Where the bytes of other files that are here lie once more: when the one that is read goes, these need not be hashed again. */
+    /** Further copies of known files. If the copy in use vanishes, these need not be hashed again. */
     private final Map<Path, KnownFile> copies = new HashMap<>();
 
     private ShardStore(Path root, Path shards, FileHasher hasher, StoreLock lock) {
@@ -67,16 +70,16 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Opens a root directory, which is made if it isn't there, and takes up what an earlier process left: whole files that
-     * have not changed, partial files with the pieces that can be proven.
+     * Opens or creates a store. It recovers the complete files that have not changed, and the provable pieces of
+     * partial files.
      *
-     * @throws IOException if another process has it open, or it cannot be written
+     * @throws IOException if another process has the store open, or it cannot be written
      */
     public static ShardStore open(Path root, BlockHasher hasher) throws IOException {
         return open(root, root.resolve("shards"), hasher);
     }
 
-    /** The same, with whole files in another directory, which must be on the same disk. */
+    /** Opens a store whose complete files lie in another directory on the same disk. */
     public static ShardStore open(Path root, Path shards, BlockHasher hasher) throws IOException {
         Files.createDirectories(root);
         Files.createDirectories(shards);
@@ -95,14 +98,14 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    // ------------------------------------------------------------------------------------- what is kept, and how much
+    // ------------------------------------------------------------------------------------------------- quota
 
-    /** Bounds what lies in this store, whole and partial, in bytes; 0 for no bound. Files that lie elsewhere don't count. */
+    /** Sets the quota for complete and partial files in bytes, or 0 for none. Files outside the store do not count. */
     public void limit(long bytes) {
         quotaBytes = bytes;
     }
 
-    /** Somebody works with a file: it is not evicted or deleted until as many have {@link #release released} it. */
+    /** Protects a file from eviction and deletion until each hold is {@link #release released}. */
     public void hold(Hash256 piecesRoot, String who) throws IOException {
         notes.hold(piecesRoot, who);
     }
@@ -111,7 +114,7 @@ public final class ShardStore implements AutoCloseable {
         notes.release(piecesRoot, who);
     }
 
-    /** Calls back, on the thread that does it, when a file is deleted or evicted. */
+    /** Registers a listener for deleted and evicted files. It runs on the deleting thread. */
     public void onRemoved(Consumer<StoredFile> listener) {
         removalListeners.add(listener);
     }
@@ -121,8 +124,8 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Deletes what was used longest ago until so many bytes more keep to the quota; nothing if the disk has not the room even so, beside
-     * what others that are begun will still take.
+     * Evicts the least recently used files until the wanted bytes fit the quota. It deletes nothing if the disk would
+     * lack room even then, counting what other downloads have reserved.
      */
     private void makeRoom(Hash256 piecesRoot, long wantedBytes, String name) throws IOException {
         List<StoreEntry> own = entries.values().stream().filter(this::isOurs).toList();
@@ -159,7 +162,7 @@ public final class ShardStore implements AutoCloseable {
         return shards;
     }
 
-    /** All files but loans, whole and partial; one that has several names under each of them. */
+    /** Lists all complete and partial files except loans. A file with several names appears under each. */
     public synchronized List<StoredFile> list() {
         return names.values().stream()
                 .filter(named -> !StoredFile.isLoan(named.name()))
@@ -181,7 +184,7 @@ public final class ShardStore implements AutoCloseable {
         return Optional.ofNullable(names.get(infoHash)).map(this::view);
     }
 
-    /** The same, or the file whose info-hash it would be under this name. */
+    /** Finds a file by its info-hash, or the file that would have this info-hash under this name. */
     public synchronized Optional<StoredFile> find(InfoHash infoHash, String name) {
         return find(infoHash)
                 .or(() -> entries.values().stream()
@@ -193,9 +196,9 @@ public final class ShardStore implements AutoCloseable {
     // ------------------------------------------------------------------------------------- files already there
 
     /**
-     * Adopts all {@code .gguf} files of a directory, not of those below it; a missing directory has none.
+     * Adopts all {@code .gguf} files directly in a directory. A missing directory has none.
      *
-     * @param onProblem is told of a file that can't be adopted; the others are
+     * @param onProblem receives each file that cannot be adopted; the scan continues
      */
     public List<StoredFile> scan(Path directory, BiConsumer<Path, IOException> onProblem) throws IOException {
         List<StoredFile> found = new ArrayList<>();
@@ -210,18 +213,18 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Takes up a file where it lies: hashed in one pass, or not at all if it is known and its size, time and inode are
-     * what they were. A link lies where it is, and has its own name, not that of what it leads to.
+     * Adopts a file in place. It is hashed in one pass, unless its size, time and inode are already known. A symbolic
+     * link keeps its own path and name.
      *
-     * @throws IOException if it can't be read, is empty, is a model of which the end is missing, or changes meanwhile
+     * @throws IOException if the file is unreadable, empty, a truncated model, or changes meanwhile
      */
     public StoredFile adopt(Path file) throws IOException {
         return adopt(FileWriter.directoryOf(file), file.toAbsolutePath());
     }
 
     /**
-     * The same for a file anywhere below a directory. Links to folders in between stay in its path, so the store lets go of the file
-     * when one of them is deleted.
+     * Adopts a file anywhere below a directory. Links to folders stay in its path, so the store forgets the file when
+     * one of them is deleted.
      */
     public StoredFile adopt(Path directory, Path file) throws IOException {
         Path path = directory.toRealPath().resolve(directory.relativize(file));
@@ -245,10 +248,10 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Takes up the file that lies where one is to go, if there is any.
+     * Adopts the file that already lies at a download's destination, if any.
      *
-     * @param hash pieces root or info-hash of the one that is to go there
-     * @throws IOException if another is in its way
+     * @param hash the pieces root or info-hash of the download
+     * @throws IOException if a different file lies there
      */
     public void adoptIfThere(Path place, Hash256 hash) throws IOException {
         if (!Files.exists(place)) {
@@ -261,7 +264,7 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** Takes up a file only if it has this info-hash. Any other file there stays unknown, and so is not served. */
+    /** Adopts a file only if it has this info-hash. Any other file there stays unknown, and so is not served. */
     public void adoptIfSame(Path file, InfoHash infoHash) throws IOException {
         if (find(infoHash).filter(StoredFile::isWhole).isPresent()
                 || !Files.isRegularFile(file)
@@ -277,12 +280,20 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** One pass over a file that looks like this; where it lies becomes its name. @throws IOException if it changes meanwhile */
+    /**
+     * Hashes a file in one pass, and names it after its path.
+     *
+     * @throws IOException if it no longer matches the fingerprint
+     */
     Metainfo hash(Path path, Fingerprint before) throws IOException {
         return hasher.hash(path, before);
     }
 
-    /** Takes up a file where it lies, all of whose pieces were right when it looked like this. @throws IOException if it has changed */
+    /**
+     * Adopts a file in place whose pieces were all verified at this fingerprint.
+     *
+     * @throws IOException if it has changed since
+     */
     StoredFile adoptAs(Metainfo metainfo, Path path, Fingerprint verified) throws IOException {
         verified.requireStill(path);
         return registerWhole(metainfo, path, verified);
@@ -293,7 +304,7 @@ public final class ShardStore implements AutoCloseable {
         return hasher.hasPiece(file, metainfo, piece);
     }
 
-    /** Which pieces of a file have the hashes of metainfo; pieces past its end have not. */
+    /** Returns the pieces of a file that match the metainfo. Pieces past the file's end do not. */
     public Bitfield verify(Path file, Metainfo metainfo) throws IOException {
         return hasher.verify(file, metainfo);
     }
@@ -301,12 +312,12 @@ public final class ShardStore implements AutoCloseable {
     // -------------------------------------------------------------------------------------------- downloading
 
     /**
-     * Makes ready to write pieces of a file, or finds what is there of it already, perhaps under another name and with
-     * another piece length: go on with what is returned.
+     * Prepares to write a file's pieces. If the content is already here, perhaps with another name and piece length,
+     * that file is returned, and the caller must use it.
      *
-     * @param wantedBytes how much of it will be written: so much must be free, and counts against the quota from now on, as long as
-     *     somebody {@link #hold holds} the file
-     * @throws IOException if the quota or the disk has not the room
+     * @param wantedBytes how much will be written. That much must be free, and counts against the quota while the file
+     *     is {@link #hold held}
+     * @throws IOException if the quota or the disk has no room
      */
     public synchronized StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
         StoreEntry entry = entries.get(metainfo.piecesRoot());
@@ -331,9 +342,9 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * To wait for pieces of a file that is {@link #begin begun}.
+     * Returns a handle for waiting on the pieces of a {@link #begin begun} file.
      *
-     * @throws IOException if it is not
+     * @throws IOException if the file is not begun
      */
     public Arrival arrival(Hash256 piecesRoot, Arrival.Wish wish) throws IOException {
         return new Arrival(entry(piecesRoot), wish);
@@ -351,10 +362,10 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * The same for several pieces, whose blocks are hashed side by side.
+     * Verifies and writes several pieces, hashing their blocks together.
      *
-     * @param pieces different ones
-     * @return which of them, by index in pieces, were right
+     * @param pieces distinct piece numbers
+     * @return the indexes into {@code pieces} of those that were correct
      */
     public BitSet write(Hash256 piecesRoot, int[] pieces, List<ByteBuffer> data) throws IOException {
         StoreEntry entry = entry(piecesRoot);
@@ -403,7 +414,10 @@ public final class ShardStore implements AutoCloseable {
         return right;
     }
 
-    /** Whether the bytes follow these in memory, as pieces of one frame do: then the system takes them as one, which costs it less. */
+    /**
+     * Returns whether the buffer follows the run in memory, as the pieces of one frame do. One system call can then
+     * write both.
+     */
     private static boolean isBehind(MemorySegment run, ByteBuffer next) {
         return run.isNative()
                 && next.isDirect()
@@ -411,8 +425,8 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Moves a file whose pieces are all written to its final place, durably; another file of that name is replaced. A file that
-     * was whole before stays. Those who read it meanwhile are not disturbed.
+     * Moves a fully written file durably to its final place, replacing any file of that name. A file that was already
+     * complete stays where it is. Readers are not disturbed.
      *
      * @throws IllegalStateException if pieces are missing
      */
@@ -421,9 +435,8 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * {@link #finish} if all pieces are here, but without waiting for the disk: that the file is known as whole is noted once it has
-     * been forced there, soon or when the store is closed. A crash before costs a hash of the file. Of a part, what is here is forced
-     * to disk and stays where it is.
+     * Like {@link #finish}, but does not wait for the disk. The file is recorded as complete only after a later fsync,
+     * so an earlier crash costs rehashing it. A partial file is forced to disk and stays where it is.
      */
     public synchronized StoredFile settle(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entry(piecesRoot);
@@ -436,7 +449,10 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** A provisional file gives way to the whole one that was made of it, whose bytes lie on the store's disk. It {@link #settle settles} like any other. */
+    /**
+     * Replaces a provisional file with the complete one that was made from it, whose bytes lie on the store's disk. It
+     * {@link #settle settles} like any other.
+     */
     synchronized StoredFile replace(Hash256 standIn, Metainfo metainfo, Path bytes) throws IOException {
         StoreEntry entry = entry(standIn);
         Path place = freePlace(entry);
@@ -455,7 +471,7 @@ public final class ShardStore implements AutoCloseable {
         return whole.view();
     }
 
-    /** Under its name, unless a file lies there that is pinned or in use. */
+    /** Chooses a file's destination: its own name, unless a pinned or held file lies there. */
     private Path freePlace(StoreEntry entry) {
         String name = entry.metainfo.name();
         Path place = shards.resolve(name);
@@ -464,7 +480,9 @@ public final class ShardStore implements AutoCloseable {
         return taken ? shards.resolve(entry.root().toShortHex() + "-" + name) : place;
     }
 
-    /** The same, with a place of the caller's choice; on another file system it is copied there, and appears whole. */
+    /**
+     * Finishes a file at a place of the caller's choice. On another file system it is copied, and appears atomically.
+     */
     public StoredFile finish(Hash256 piecesRoot, Path target) throws IOException {
         return finish(piecesRoot, target, true);
     }
@@ -515,13 +533,13 @@ public final class ShardStore implements AutoCloseable {
             Thread.sleep(SETTLE_MILLIS);
             forceToDisk(entry);
         } catch (IOException unproven) {
-            // not noted as known: the next start hashes it
+            // The file is not recorded, so the next start hashes it.
         } catch (InterruptedException ended) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Does nothing for a file that was moved away, or changed since. Who comes while another is at it waits until it is there. */
+    /** Forces a file to disk, unless it was moved or changed since. A concurrent caller waits until that is done. */
     private void forceToDisk(StoreEntry entry) throws IOException {
         synchronized (entry.settlement) {
             Fingerprint whole;
@@ -545,11 +563,11 @@ public final class ShardStore implements AutoCloseable {
     // ------------------------------------------------------------------------------------------------ reading
 
     /**
-     * Verified blocks, mapped: nothing is copied. The mapping lives as long as somebody holds the segment (automatic arena).
-     * A file that others shorten while the bytes are used can end the process: for those use {@link #read(Hash256, long,
-     * int, ByteBuffer)}.
+     * Maps verified blocks without copying. The mapping lives as long as the segment is reachable. If another program
+     * truncates the file meanwhile, the process can crash; for such files use {@link #read(Hash256, long, int,
+     * ByteBuffer)}.
      *
-     * @throws IOException if the file or one of the pieces isn't here, or the file has changed
+     * @throws IOException if the file or a piece is missing, or the file has changed
      */
     public MemorySegment read(Hash256 piecesRoot, long firstBlock, int blockCount) throws IOException {
         StoreEntry entry = unchanged(piecesRoot);
@@ -579,9 +597,12 @@ public final class ShardStore implements AutoCloseable {
         FileWriter.readFully(channel, part, firstBlock * Pieces.BLOCK_SIZE, entry.path);
     }
 
-    // --------------------------------------------------------------------------------------------- going away
+    // --------------------------------------------------------------------------------------------- removal
 
-    /** Deletes a file of this store, and forgets one that lies elsewhere. Mapped slices stay valid. Says if it was here. */
+    /**
+     * Deletes a file of this store, or forgets one outside it, and returns whether it was known. Mapped slices stay
+     * valid.
+     */
     public synchronized boolean remove(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entries.get(piecesRoot);
         if (entry == null) {
@@ -600,7 +621,7 @@ public final class ShardStore implements AutoCloseable {
         return true;
     }
 
-    /** Lets go of whole files that are gone, or are not what they were when they were hashed. Reads none of them. */
+    /** Forgets complete files that have vanished or changed since they were hashed. It reads none of them. */
     public synchronized void sweep() throws IOException {
         for (StoreEntry entry : List.copyOf(entries.values())) {
             if (entry.map == null && !entry.isUnchanged()) {
@@ -611,7 +632,7 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** What a file is called that is here; none if it is not, or not any more what it was. */
+    /** Returns a file's names, or none if it is missing or has changed. */
     public synchronized List<Metainfo> names(Hash256 piecesRoot) throws IOException {
         sweep();
         return names.values().stream()
@@ -620,7 +641,7 @@ public final class ShardStore implements AutoCloseable {
                 .toList();
     }
 
-    /** No file is called so any more; where its content lies under another name it stays. Gives {@link #names} that are left. */
+    /** Forgets one name. The content stays if it has another. Returns the remaining {@link #names}. */
     public synchronized List<Metainfo> forgetName(Metainfo gone) throws IOException {
         StoreEntry entry = entries.get(gone.piecesRoot());
         if (entry != null && !gone.equals(entry.metainfo)) {
@@ -629,7 +650,7 @@ public final class ShardStore implements AutoCloseable {
         return names(gone.piecesRoot());
     }
 
-    /** Lets go of all files and names but these, until the store is opened again: what is known of them stays on disk. */
+    /** Forgets all other files and names until the store is opened again. Their cached hashes stay on disk. */
     public synchronized void keepOnly(List<StoredFile> files) throws IOException {
         names.values().retainAll(files.stream().map(StoredFile::metainfo).toList());
         var roots = files.stream().map(StoredFile::piecesRoot).toList();
@@ -641,7 +662,7 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** Forces all data to disk and lets go of the directory. */
+    /** Forces all data to disk and unlocks the directory. */
     @Override
     public synchronized void close() throws IOException {
         for (StoreEntry entry : entries.values()) {
@@ -668,7 +689,7 @@ public final class ShardStore implements AutoCloseable {
         return entry;
     }
 
-    /** The entry, unless its file has changed: that is forgotten, and an exception. */
+    /** Returns the entry. If its file has changed, it forgets the file and throws. */
     private StoreEntry unchanged(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entry(piecesRoot);
         Path path;
@@ -688,7 +709,7 @@ public final class ShardStore implements AutoCloseable {
         return entry;
     }
 
-    /** What lies there is about to be replaced. */
+    /** Forgets the files at a path that is about to be replaced. */
     private synchronized void forgetAllAt(Path target) throws IOException {
         for (StoreEntry entry : List.copyOf(entries.values())) {
             if (entry.path.equals(target)) {
@@ -697,7 +718,7 @@ public final class ShardStore implements AutoCloseable {
         }
     }
 
-    /** Lets go of a file as it was; if the same content has come anew meanwhile, that stays. */
+    /** Forgets this entry. A newer entry with the same content stays. */
     private synchronized void forget(StoreEntry entry) throws IOException {
         if (entries.remove(entry.root(), entry)) {
             names.values().removeIf(name -> name.piecesRoot().equals(entry.root()));
@@ -717,7 +738,7 @@ public final class ShardStore implements AutoCloseable {
         names.put(entry.metainfo.infoHash(), entry.metainfo);
     }
 
-    /** Who asks by the old info-hash finds the file under its new name. */
+    /** A request by the old info-hash finds the file under its new name. */
     private void rename(Metainfo before, Metainfo now) {
         names.replaceAll((_, name) -> name.equals(before) ? now : name);
     }
@@ -730,7 +751,7 @@ public final class ShardStore implements AutoCloseable {
             } else if (isOurs(there) || !FileWriter.liesIn(shards, path)) {
                 names.put(metainfo.infoHash(), metainfo);
                 copies.put(path, new KnownFile(path, hashed, metainfo));
-                return there.view(metainfo); // the same bytes under two names are one file
+                return there.view(metainfo); // The same bytes under two names are one file.
             }
         }
         var entry = StoreEntry.whole(metainfo, path, FileChannel.open(path, StandardOpenOption.READ), hashed);
@@ -742,7 +763,10 @@ public final class ShardStore implements AutoCloseable {
         return entry.view();
     }
 
-    /** Takes up what is on disk. What is torn, changed or gone is forgotten: it costs a hash, never a wrong byte. */
+    /**
+     * Recovers the state on disk. Torn, changed or missing entries are forgotten, which costs a rehash but never a
+     * wrong byte.
+     */
     private void recover() throws IOException {
         for (Path directory : List.of(shards, partials.directory(), known.directory())) {
             for (Path file : FileWriter.list(directory, "tmp")) {

@@ -17,11 +17,11 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 
 /**
- * What a store on disk holds, read without opening it, so also while a process has it open. It hashes nothing but the whole
- * files of a store that was moved, copied or restored. Blocking.
+ * Lists a store on disk without opening it, so it also works while another process has the store open. It hashes only
+ * the complete files of a store that was moved, copied or restored. All methods block.
  */
 public final class StoreCatalog {
-    /** Of a hash, at its start. */
+    /** Matches a prefix of a hash. */
     private static final String DIGITS = "[0-9a-f]{6,64}";
 
     private final Path root;
@@ -114,7 +114,7 @@ public final class StoreCatalog {
         return items;
     }
 
-    /** What has come of files by their addresses alone, whose content nobody knows yet. */
+    /** Lists the unfinished downloads by URL, whose hashes are not known yet. */
     public List<WebPart.Left> fromWeb() throws IOException {
         return WebPart.list(root);
     }
@@ -210,21 +210,25 @@ public final class StoreCatalog {
         return found.getFirst();
     }
 
-    /** Deletes it. @throws IOException in one line if somebody is fetching it */
+    /**
+     * Deletes an unfinished download.
+     *
+     * @throws IOException in one line if a process is still fetching it
+     */
     public void remove(WebPart.Left left) throws IOException {
         WebPart.remove(left);
     }
 
-    /** Keeps a file from being evicted, or lets it be. Works while a process has the store open. */
+    /** Pins a file against eviction, or unpins it. This works while a process has the store open. */
     public void pin(Item item, boolean pinned) throws IOException {
         notes.pin(item.metainfo().piecesRoot(), pinned);
     }
 
     /**
-     * Deletes a file; one that lies elsewhere is only forgotten. While a process has the store open, a whole file is taken from
-     * under it, which that process notices.
+     * Deletes a file; one that lies elsewhere is only forgotten. While a process has the store open, a complete file is
+     * deleted anyway, and that process notices.
      *
-     * @throws IOException in one line if it is in use or pinned, or still coming
+     * @throws IOException in one line if it is in use or pinned, or still downloading
      */
     public void remove(Item item) throws IOException {
         String name = item.metainfo().name();

@@ -17,8 +17,8 @@ import shoal.codec.base.LinkText;
 import shoal.codec.base.WebAddress;
 
 /**
- * What has come of a file from a web server, of which nothing is known but the address: a directory named by the address' hash, with
- * the file's first bytes and a note on what they are of. One process at a time has it. Blocking.
+ * A partial download of which only the URL is known. It is a directory named by the URL's hash, with the bytes so far
+ * and a note on their version. One process at a time can lock it. All methods block.
  */
 public final class WebPart implements AutoCloseable {
     /** In a store. */
@@ -31,12 +31,12 @@ public final class WebPart implements AutoCloseable {
     private final StoreLock lock;
 
     /**
-     * What was left, as {@code shoal ls} shows it.
+     * A partial download, as {@code shoal ls} shows it.
      *
-     * @param hash of the address
-     * @param address without what may be secret in it
-     * @param size of the whole file, in bytes; -1 if the server does not state it
-     * @param mark what the server tells this version of the file by; empty if it does not
+     * @param hash the hash of the URL
+     * @param address the URL without its secret parts
+     * @param size the whole file's size in bytes, or -1 if the server does not state it
+     * @param mark the server's validator for this version; empty if it has none
      */
     public record Left(
             Path directory, String hash, String address, long size, long heldBytes, String mark, String name) {
@@ -51,11 +51,11 @@ public final class WebPart implements AutoCloseable {
     }
 
     /**
-     * Takes up what is here of a file, perhaps nothing, until it is closed.
+     * Opens and locks a URL's partial download, which may be empty.
      *
      * @param store the directory of a store, which need not be open
-     * @param place where the file is to lie, for the message
-     * @throws IOException in one line if somebody fetches it already
+     * @param place the file's destination, for the message
+     * @throws IOException in one line if another process is already fetching it
      */
     public static WebPart take(Path store, URI address, Path place) throws IOException {
         String hash = Hash256.sha256(address.toString().getBytes(StandardCharsets.UTF_8))
@@ -76,10 +76,10 @@ public final class WebPart implements AutoCloseable {
     }
 
     /**
-     * Takes over what came of the same file under an earlier signature: by an address that differs only in query or login, with the
-     * same entity tag, size and name.
+     * Takes over a partial download of the same file under an earlier signature. Its URL must differ only in query or
+     * login, and its entity tag, size and name must match.
      *
-     * @throws IOException in one line if somebody is still fetching that
+     * @throws IOException in one line if another process is still fetching it
      */
     public void takeOver(URI address, long size, String entityTag, String name) throws IOException {
         for (Path other : files(FileWriter.directoryOf(directory))) {
@@ -98,7 +98,7 @@ public final class WebPart implements AutoCloseable {
         }
     }
 
-    /** Forgets what is here: what comes now is of this version of the file. */
+    /** Discards the bytes so far, and records the version that is now being fetched. */
     public void begin(URI address, long size, String mark, String name) throws IOException {
         Files.deleteIfExists(path());
         byte[] note = (WebAddress.shown(address) + "\n" + size + "\n" + mark + "\n" + name + "\n")
@@ -106,7 +106,7 @@ public final class WebPart implements AutoCloseable {
         FileWriter.writeAtomically(directory.resolve(NOTE), ByteBuffer.wrap(note), false);
     }
 
-    /** Lets go of it; nothing is left on disk if none of the file is. */
+    /** Releases the lock. An empty download leaves nothing on disk. */
     @Override
     public void close() throws IOException {
         boolean empty = !Files.exists(path());
@@ -125,7 +125,7 @@ public final class WebPart implements AutoCloseable {
         }
     }
 
-    /** What fetches have left in a store, or are fetching. */
+    /** Lists a store's partial downloads, whether abandoned or running. */
     static List<Left> list(Path store) throws IOException {
         var all = new ArrayList<Left>();
         for (Path directory : files(store.resolve(FOLDER))) {
@@ -137,7 +137,7 @@ public final class WebPart implements AutoCloseable {
         return all;
     }
 
-    /** @throws IOException in one line if somebody is fetching it */
+    /** @throws IOException in one line if a process is fetching it */
     static void remove(Left left) throws IOException {
         String holder = StoreLock.holder(left.directory);
         if (!holder.isEmpty()) {

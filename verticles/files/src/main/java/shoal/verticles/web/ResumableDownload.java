@@ -18,7 +18,7 @@ import shoal.codec.base.WebAddress;
 
 /** Downloads one file in one stream, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). */
 public final class ResumableDownload {
-    /** How many attempts in a row may bring no new byte. */
+    /** The most consecutive attempts that may bring no new byte. */
     public static final int ATTEMPTS = 6;
 
     private static final int BUFFER_BYTES = 1 << 18;
@@ -35,7 +35,7 @@ public final class ResumableDownload {
     private long received;
 
     /**
-     * Where a download goes on.
+     * The point at which a download resumes.
      *
      * @param offset less than the file's size, so that the range is never empty
      * @param validator for If-Range; empty where the address itself fixes the content
@@ -46,7 +46,7 @@ public final class ResumableDownload {
     public interface Target {
         Path partial();
 
-        /** Asked before each attempt. */
+        /** Is called before each attempt. */
         Resume resume() throws IOException;
 
         /**
@@ -107,7 +107,7 @@ public final class ResumableDownload {
         }
     }
 
-    /** Returns false if the target has found earlier bytes to go on from. */
+    /** Returns false if the target has found earlier bytes to resume from. */
     private boolean attempt() throws IOException {
         Resume resume = target.resume();
         var headers = new HashMap<String, String>();
@@ -195,7 +195,10 @@ public final class ResumableDownload {
         }
     }
 
-    /** Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. False at the end. */
+    /**
+     * Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. Returns false
+     * at the end.
+     */
     private boolean copySome(InputStream body, byte[] buffer, GrowingFile into) throws IOException {
         long missing = into.size() < 0 ? Long.MAX_VALUE : into.size() - into.length();
         int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, missing);

@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.WebAddress;
 
 /**
- * GET requests with the environment's proxies, certificates and logins; thread-safe. It uses {@link HttpURLConnection}, whose blocking
- * TLS costs about half the processor time of {@code java.net.http} for one large file.
+ * GET requests with the environment's proxies, certificates and logins. This class is thread-safe. It uses
+ * {@link HttpURLConnection}, whose blocking TLS costs about half the processor time of {@code java.net.http} for one
+ * large file.
  */
 public final class WebClient {
     private static final int MAX_REDIRECTS = 20;
@@ -41,7 +42,7 @@ public final class WebClient {
     }
 
     /**
-     * A client for addresses that somebody else chose. It sends none of this user's logins.
+     * Returns a client for untrusted addresses. It sends none of this user's logins.
      *
      * @param guard sees each address before it is asked, those of redirects too, and throws to refuse it
      */

@@ -17,12 +17,12 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 
-/** The connections of one swarm: whom to dial, the handshake, and who is banned. */
+/** The connections of one swarm: dialling, handshakes and bans. */
 final class Connections {
     private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
     private static final int MAX_DIALS_AT_ONCE = 16;
     private static final int MAX_BANS = 4096;
-    /** A swarm that is whole waits for takers, and waits this much longer before it dials an address again. */
+    /** A complete swarm waits for leechers, and waits this much longer before it dials an address again. */
     private static final long SEEDING_PAUSE_NANOS = 1_800_000_000_000L;
 
     private final TorrentSwarm swarm;
@@ -186,7 +186,7 @@ final class Connections {
         }
     }
 
-    /** The first few peers, each with what came of it. */
+    /** Describes the first few peers, each with its outcome. */
     Stream<String> describe() {
         return Stream.concat(
                 sessions.values().stream().limit(8).map(session -> session + " (" + session.status() + ")"),

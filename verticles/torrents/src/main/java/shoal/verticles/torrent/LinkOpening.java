@@ -33,20 +33,20 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Finds out which files a link means, and begins them in the store. Shoal's peers and torrent clients are asked at once, and the first
- * to tell wins. A file gets a v2 tree where one is to be had, and is provisional otherwise.
+ * Finds out which files a link means, and begins them in the store. Shoal's peers and torrent clients are asked at
+ * once, and the first answer wins. A file gets a v2 tree if one is available, and is provisional otherwise.
  */
 final class LinkOpening {
     private static final Logger LOG = LoggerFactory.getLogger(LinkOpening.class);
     private static final long TICK_MILLIS = 100;
-    /** So long a v2 tree is waited for once the pieces could be fetched by SHA-1. */
+    /** How long to wait for a v2 tree once the pieces could be fetched by SHA-1. */
     private static final long TREE_PATIENCE_NANOS = 2_000_000_000L;
 
     private final Vertx vertx;
     private final ShardStore store;
     private final CommandBus bus;
     private final TorrentSwarm swarm;
-    /** As it was asked for, with its choice among the files; the swarm may have come of another link. */
+    /** The link as requested, with its choice of files. The swarm may stem from another link. */
     private final TorrentLink link;
 
     private final @Nullable Path folder;
@@ -171,7 +171,10 @@ final class LinkOpening {
                 + file.name() + ". Get the link again from the model's publisher.");
     }
 
-    /** What can be said of the file without asking anybody. It is empty only if a v2 tree may still be found. On a worker. */
+    /**
+     * Returns what is known of the file without a network request. It is empty only if a v2 tree may still be found. It
+     * runs on a worker.
+     */
     private Optional<Metainfo> known(TorrentInfo info, TorrentInfo.File file, @Nullable Hash256 expected)
             throws IOException {
         Path place = folder == null ? null : folder.resolve(file.name());

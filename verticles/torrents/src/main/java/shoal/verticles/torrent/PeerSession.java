@@ -12,7 +12,7 @@ import shoal.codec.bittorrent.PeerMessage.Signal;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.verticles.torrent.spi.ByteStream;
 
-/** One peer of a swarm after the handshake: what it has, and who handles each of its messages. */
+/** One peer of a swarm after the handshake. The session tracks its pieces and dispatches its messages. */
 final class PeerSession implements PeerWire.Owner {
     /** The numbers under which this side takes the extensions. */
     private static final int METADATA_ID = 1;
@@ -26,7 +26,8 @@ final class PeerSession implements PeerWire.Owner {
     /** Whether it takes hash requests; libtorrent closes a v1 connection that carries one. */
     final boolean speaksV2;
     /** Where it takes connections, once that is known. */
-    @Nullable Endpoint address;
+    @Nullable
+    Endpoint address;
 
     private final TorrentSwarm swarm;
     private final PeerMessage.Handshake handshake;
@@ -84,7 +85,7 @@ final class PeerSession implements PeerWire.Owner {
         }
     }
 
-    /** The swarm has learnt its metadata, by which what the peer said before gets its meaning. */
+    /** Interprets the peer's earlier messages, now that the swarm has its metadata. */
     void metadataArrived() {
         introduce();
         fit();
@@ -125,7 +126,7 @@ final class PeerSession implements PeerWire.Owner {
                 chokesUs = signal == Signal.CHOKE;
                 update();
             }
-            // There is no tit-for-tat: the upload scheduler gives every taker the same share.
+            // There is no tit-for-tat: the upload scheduler gives every leecher the same share.
             case INTERESTED -> {
                 if (isChoked) {
                     isChoked = false;

@@ -15,7 +15,7 @@ import shoal.codec.bittorrent.PeerMessage;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 
-/** One connection of the peer wire: messages both ways, keep-alives and timeouts. What the messages mean is its owner's business. */
+/** One connection of the peer wire: messages both ways, keep-alives and timeouts. Its owner interprets the messages. */
 final class PeerWire {
     private static final long SECOND = 1_000_000_000L;
     private static final long HANDSHAKE_NANOS = 20 * SECOND;
@@ -122,7 +122,7 @@ final class PeerWire {
         outbox.add(message);
     }
 
-    /** Writes encoded messages behind those that were sent before. The bytes must stay until the future completes. */
+    /** Writes encoded messages after those that were sent before. The bytes must stay until the future completes. */
     Future<Void> write(ByteBuffer bytes) {
         flush();
         return transmit(bytes);

@@ -26,7 +26,10 @@ import shoal.verticles.peer.ForeignSources;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Swarm;
 
-/** This process in one torrent: which of the torrent's files it has in the store, which fetches run for them, and where it is announced. */
+/**
+ * This process's part in one torrent: the files that it has in the store, the fetches that run for them, and the
+ * announcements.
+ */
 final class TorrentSwarm {
     /** Interest outlasts a fetch, since the header's is followed by that of the layers, and a client may take 10 s to unchoke again. */
     private static final long INTEREST_NANOS = 10_000_000_000L;
@@ -84,7 +87,7 @@ final class TorrentSwarm {
         return link;
     }
 
-    /** Takes what another link to the same torrent says: its sources, and its info dictionary. */
+    /** Merges the sources and the info dictionary of another link to the same torrent. */
     void merge(TorrentLink other) {
         boolean learns = link.info() == null && other.info() != null;
         link = learns
@@ -102,7 +105,7 @@ final class TorrentSwarm {
         return link.info() == null ? informed.future() : Future.succeededFuture();
     }
 
-    /** The store has this file of the torrent, or is to have it. An earlier stand-in for it is let go. */
+    /** Binds a file of the torrent to a stored file, and releases any earlier placeholder. */
     void bind(TorrentInfo.File file, HeldFile held) {
         FileSpan span = FileSpan.of(Objects.requireNonNull(link.info()), file, held.metainfo());
         IntConsumer tell = stored -> held.piecesAround(stored, span).forEach(this::gained);
@@ -175,12 +178,13 @@ final class TorrentSwarm {
         return fetches;
     }
 
-    /** The pieces of the torrent that can be handed out; not a copy. */
+    /** Returns the pieces that can be served. The set is not a copy. */
     BitSet pieces() {
         return pieces;
     }
 
-    @Nullable Binding holderOf(int piece) {
+    @Nullable
+    Binding holderOf(int piece) {
         if (pieces.get(piece)) {
             for (Binding binding : bindings.values()) {
                 if (binding.held.holds(piece, binding.span)) {
@@ -203,7 +207,8 @@ final class TorrentSwarm {
     }
 
     /** The file of a torrent of one file, if it has a v2 tree. */
-    @Nullable HeldFile onlyFile() {
+    @Nullable
+    HeldFile onlyFile() {
         TorrentInfo info = link.info();
         Binding binding = bindings.get(0);
         return info == null
@@ -285,7 +290,7 @@ final class TorrentSwarm {
         return announcements.values().stream().flatMap(List::stream);
     }
 
-    /** Who was asked, and what came of it; empty if there is nobody to ask. */
+    /** Describes each source and its outcome. The text is empty if there are no sources. */
     String describe() {
         return Stream.concat(
                         connections.describe(),

@@ -64,12 +64,15 @@ public final class TorrentVerticle extends VerticleBase {
     private volatile int port;
     private volatile long sentBytes;
 
-    /** @param ownTrackers addresses of a tracker in this process, which is told of every file even without {@code torrent.public} */
+    /**
+     * @param ownTrackers addresses of a tracker in this process, to which every file is announced even without
+     *     {@code torrent.public}
+     */
     public TorrentVerticle(ShardStore store, CommandBus bus, Profile profile, List<URI> ownTrackers) {
         this(store, bus, profile, ownTrackers, true);
     }
 
-    /** For a command that wants one torrent: the store's other files are never announced or handed out. */
+    /** For a command that wants one torrent: the store's other files are never announced or served. */
     public static TorrentVerticle forLinks(ShardStore store, CommandBus bus, Profile profile) {
         return new TorrentVerticle(store, bus, profile, List.of(), false);
     }
@@ -136,12 +139,12 @@ public final class TorrentVerticle extends VerticleBase {
         store.onRemoved(file -> context.runOnContext(_ -> files.forget(file.piecesRoot())));
     }
 
-    /** Where torrent clients reach this process; 0 if they do not. For any thread, once it is deployed. */
+    /** Returns the port for torrent clients, or 0 if there is none. Any thread may call this after deployment. */
     public int port() {
         return port;
     }
 
-    /** Bytes of pieces that went to torrent clients, up to a moment ago. For any thread. */
+    /** Returns the piece bytes sent to torrent clients, with a short lag. Any thread may call this. */
     public long sentBytes() {
         return sentBytes;
     }

@@ -23,10 +23,13 @@ import shoal.verticles.peer.Lease;
 
 /** One peer as a source of one fetch: it cuts the fetch's long requests into blocks, and gathers the answers into runs again. */
 final class WireSource implements ForeignPeer {
-    /** The least that is handed on of a large piece. */
+    /** The smallest part of a large piece that is delivered. */
     private static final int MAX_UNIT_BYTES = 64 * 1024;
 
-    /** A piece that is handed on whole is not copied again. Parts go only after this, so that a slow peer does not seem stalled. */
+    /**
+     * A piece that is delivered whole is not copied again. Parts are delivered only after this time, so that a slow
+     * peer does not seem stalled.
+     */
     private static final long PATIENCE_NANOS = 200_000_000L;
 
     final FileSpan span;
@@ -53,7 +56,8 @@ final class WireSource implements ForeignPeer {
         final BitSet whole = new BitSet();
         int openBlocks;
 
-        @Nullable Lease memory;
+        @Nullable
+        Lease memory;
 
         Run(long offset, int size) {
             this.offset = offset;

@@ -47,7 +47,7 @@ public final class TrackerVerticle extends VerticleBase {
     /** Enough for a scrape of {@link Tracker#MAX_SCRAPED} escaped hashes. */
     private static final int MAX_REQUEST_LINE = 12_288;
 
-    /** Connections beyond the sockets' limits, for HTTP requests and for telling a refusal. */
+    /** Connections beyond the sockets' limits, for HTTP requests and for sending a refusal. */
     private static final int SPARE_CONNECTIONS = 64;
 
     private final Profile.Tracker settings;
@@ -151,7 +151,7 @@ public final class TrackerVerticle extends VerticleBase {
 
     private void count(HttpConnection connection) {
         PeerAddress from = Visitors.of(connection.remoteAddress());
-        // Behind a reverse proxy everybody comes from loopback, so there only the total counts.
+        // Behind a reverse proxy, all clients come from loopback, so only the total limit applies there.
         String key = from.isLoopback() ? connection.remoteAddress().toString() : from.subscriber();
         if (connections.take(key)) {
             connection.closeHandler(_ -> connections.release(key));

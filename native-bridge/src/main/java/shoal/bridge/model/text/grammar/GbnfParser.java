@@ -241,7 +241,7 @@ final class GbnfParser {
         return new Expression.Characters(negated ? set.complement() : set);
     }
 
-    /** One, perhaps escaped. */
+    /** Reads one character, which may be escaped. */
     private int character() {
         int c = text.codePointAt(at);
         at += Character.charCount(c);
@@ -348,7 +348,7 @@ final class GbnfParser {
         return line.length() > 20 ? line.substring(0, 20) + "…" : line;
     }
 
-    /** Counts on from where it was asked last: every reference asks. */
+    /** Counts on from the last call, since every rule reference asks for its line. */
     private int line() {
         for (; lineAt < Math.min(at, text.length()); lineAt++) {
             if (text.charAt(lineAt) == '\n') {

@@ -15,7 +15,7 @@ import shoal.codec.base.MalformedException;
  * #END}. Left recursion is refused, so that what may come next is always found in finitely many steps. Immutable.
  */
 public final class Grammar {
-    /** Bounds for what comes from strangers. */
+    /** These limits apply because grammars are untrusted input. */
     private static final int MAX_ELEMENTS = 1 << 20;
 
     private static final int MAX_RULES = 1 << 18;
@@ -59,8 +59,10 @@ public final class Grammar {
     }
 
     /**
-     * Reads GBNF. @param tokenizer knows the tokens that the grammar names; null if it may name none
-     * @throws MalformedException with the line, if it is no grammar, too large, or recurses to the left
+     * Reads GBNF.
+     *
+     * @param tokenizer knows the tokens that the grammar names; null if it may name none
+     * @throws MalformedException with the line, if it is malformed, too large or left-recursive
      */
     public static Grammar parse(String gbnf, @Nullable Tokenizer tokenizer) {
         return new Grammar(GbnfParser.parse(gbnf, tokenizer));
@@ -175,7 +177,7 @@ public final class Grammar {
             run.add(rule << 2 | RULE);
             return;
         }
-        int rest = -1; // the rule of one more, and then up to so many
+        int rest = -1; // Each optional repetition gets a rule that contains the next one.
         for (int i = min; i < max; i++) {
             List<Integer> more = new ArrayList<>(once);
             if (rest >= 0) {
@@ -220,7 +222,7 @@ public final class Grammar {
         }
         int element;
         if (runs.isEmpty()) {
-            element = byteSet(single); // perhaps empty: fits nothing
+            element = byteSet(single); // An empty set matches nothing.
         } else {
             if (!single.isEmpty()) {
                 runs.addFirst(List.of(byteSet(single)));

@@ -13,17 +13,18 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Tokenizer;
 
 /**
- * Which tokens may come next. A state is a set of stacks, as of a pushdown automaton; equal stacks and equal states are one object, so
- * that the automaton is built once where generation passes, and looked up from then on. One thread at a time.
+ * Determines which tokens may come next. A state is a set of stacks, as in a pushdown automaton. Stacks and states are
+ * interned, so the automaton is built lazily where generation passes, and looked up from then on. This class is not
+ * thread-safe.
  */
 public final class GrammarMatcher {
-    /** Above it, what was built is forgotten when the next token is asked for. */
+    /** Above this many states, the automaton is discarded before the next token. */
     private static final int MANY_STATES = 16_384;
 
     private static final int MAX_STATES = 131_072;
     private static final int MAX_STACKS = 16_384;
 
-    /** Of one look at the whole vocabulary. */
+    /** The step limit for one pass over the vocabulary. */
     private static final long MAX_STEPS = 50_000_000;
 
     private final Grammar grammar;
@@ -33,12 +34,16 @@ public final class GrammarMatcher {
     private int stackNumber;
     private long steps;
 
-    /** Accepted tokens, and the state before the first and behind each. */
+    /** Accepted tokens, and the state before the first and after each. */
     private int[] accepted = new int[0];
 
     private final List<@Nullable State> path = new ArrayList<>();
 
-    /** Where a rule goes on when what is above it is done. @param at an element; in a state, one that reads bytes or a token */
+    /**
+     * The place where a rule continues once the rules above it are done.
+     *
+     * @param at an element; in a state, one that reads bytes or a token
+     */
     private record Stack(int number, int at, @Nullable Stack below) {}
 
     private static final class State {
@@ -60,7 +65,7 @@ public final class GrammarMatcher {
     }
 
     /**
-     * Looks at the tokens behind the first ones, from the beginning of the grammar. Quick where it was before.
+     * Feeds the grammar the tokens from the given index on. A prefix that was fed before is not processed again.
      *
      * @throws IllegalStateException if the grammar is too ambiguous to follow
      */
@@ -129,7 +134,7 @@ public final class GrammarMatcher {
         State[] at = new State[order.longest + 1];
         at[0] = start;
         int reached = 0;
-        int dead = Integer.MAX_VALUE; // length of the prefix that fits nothing
+        int dead = Integer.MAX_VALUE; // The length of the prefix that matches nothing.
         for (int i = 0; i < order.ids.length; i++) {
             if (order.common[i] >= dead) {
                 continue;
@@ -183,7 +188,7 @@ public final class GrammarMatcher {
         return false;
     }
 
-    /** Behind a token, or null if it does not fit. */
+    /** Returns the state after a token, or null if the token does not match. */
     private @Nullable State accept(State state, int token) {
         if (token < 0 || token >= tokenizer.size()) {
             return null;
@@ -266,7 +271,7 @@ public final class GrammarMatcher {
         return known;
     }
 
-    /** Goes on from stacks until each has an element that reads on top; null if none can, and the text can't end. */
+    /** Expands stacks until each has a terminal on top. Returns null if none can and the text cannot end. */
     private @Nullable State close(List<Stack> from) {
         Set<Stack> seen = java.util.Collections.newSetFromMap(new java.util.IdentityHashMap<>());
         var queue = new ArrayDeque<>(from);
@@ -287,7 +292,7 @@ public final class GrammarMatcher {
                     }
                 }
                 case Grammar.RULE -> {
-                    // a rule that stands last needs no way back: repetitions don't grow the stack
+                    // A tail call needs no return address, so repetitions do not grow the stack.
                     Stack back = grammar.element(stack.at + 1) == Grammar.END
                             ? stack.below
                             : stack(stack.at + 1, stack.below);

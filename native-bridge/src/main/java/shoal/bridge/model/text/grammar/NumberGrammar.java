@@ -44,8 +44,9 @@ final class NumberGrammar {
                     maxOpen);
         }
 
-        /** The least whole number within, or null for no limit. */
-        @Nullable BigInteger least() {
+        /** Returns the smallest integer within the limits, or null if there is no lower limit. */
+        @Nullable
+        BigInteger least() {
             if (min == null) {
                 return null;
             }
@@ -53,7 +54,8 @@ final class NumberGrammar {
             return minOpen && new BigDecimal(up).compareTo(min) == 0 ? up.add(BigInteger.ONE) : up;
         }
 
-        @Nullable BigInteger greatest() {
+        @Nullable
+        BigInteger greatest() {
             if (max == null) {
                 return null;
             }

@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 import shoal.codec.base.MalformedException;
 
 /**
- * Tells what a pattern still demands after one more character (Brzozowski, "Derivatives of Regular Expressions", 1964). Each term
- * speaks of the whole rest of the string, so a look-ahead is an intersection. One instance bounds the work of one schema.
+ * Computes what a pattern still demands after one more character (Brzozowski, "Derivatives of Regular Expressions",
+ * 1964). Each term describes the whole rest of the string, so a look-ahead is an intersection. One instance bounds the
+ * work of one schema.
  */
 final class RegexDerivatives {
     private static final int MAX_STEPS = 3_000_000;

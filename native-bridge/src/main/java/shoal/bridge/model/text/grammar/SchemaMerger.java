@@ -69,7 +69,10 @@ final class SchemaMerger {
         }
     }
 
-    /** Schema a, where b speaks of all other properties, or of all items, and a of some that are others to b. */
+    /**
+     * Adjusts schema a for a merge with b, where b constrains all additional properties or items, and a names some that
+     * b does not.
+     */
     private Map<String, @Nullable Object> asOthers(Map<String, @Nullable Object> a, Map<String, @Nullable Object> b) {
         Map<String, @Nullable Object> result = new LinkedHashMap<>(a);
         Object additional = b.get("additionalProperties");
@@ -191,7 +194,7 @@ final class SchemaMerger {
         }
     }
 
-    /** Of a value, with all that is in it; a long text counts as several. */
+    /** Returns the size of a value with all its content. A long string counts as several values. */
     private static int size(@Nullable Object value) {
         return switch (value) {
             case Map<?, ?> map ->

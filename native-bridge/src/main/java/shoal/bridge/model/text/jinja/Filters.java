@@ -299,7 +299,7 @@ final class Filters {
         return sorted;
     }
 
-    /** What to compare items by: an attribute, in small letters unless case matters. */
+    /** Returns the sort key: an attribute, in lower case unless case matters. */
     private Function<Value, Value> key(@Nullable Value attribute, boolean caseSensitive) {
         Function<Value, Value> part = attribute(attribute, Value.NONE);
         return item -> {
@@ -418,7 +418,7 @@ final class Filters {
                         try {
                             yield new Value.Int(new BigInteger(digits, base));
                         } catch (NumberFormatException noInteger) {
-                            // perhaps a number with an exponent
+                            // It may be a number with an exponent.
                         }
                     }
                     yield new Value.Int(new BigDecimal(Double.parseDouble(digits)).toBigInteger());

@@ -146,7 +146,7 @@ final class Formats {
         }
     }
 
-    /** format % values. */
+    /** Implements Python's {@code format % values}. */
     static String percent(String format, Value values, boolean safe, Budget budget) {
         List<Value> items =
                 values instanceof Value.Sequence(List<Value> list, Value.Kind kind) && kind == Value.Kind.TUPLE
@@ -216,7 +216,7 @@ final class Formats {
         out.append(text);
     }
 
-    /** format(value, specification), of the mini-language what texts and numbers have. */
+    /** Implements Python's {@code format(value, specification)} for strings and numbers. */
     static String format(Value value, String specification) {
         Matcher matcher = SPECIFICATION.matcher(specification);
         if (!matcher.matches()) {
@@ -372,7 +372,7 @@ final class Formats {
         return out.toString();
     }
 
-    /** strftime in English; a minus behind the % takes leading zeros off. */
+    /** Implements strftime in English. A minus after the % removes leading zeros. */
     static String date(String pattern, LocalDateTime now) {
         StringBuilder out = new StringBuilder();
         for (int i = 0; i < pattern.length(); i++) {

@@ -32,7 +32,7 @@ final class Interpreter {
         this.now = now;
     }
 
-    /** Names and what they stand for; those of the scopes around it show through. */
+    /** Variable bindings. A lookup falls back to the enclosing scopes. */
     private static final class Scope {
         final @Nullable Scope around;
         final Map<String, Value> names = new HashMap<>();
@@ -41,7 +41,8 @@ final class Interpreter {
             this.around = around;
         }
 
-        @Nullable Value find(String name) {
+        @Nullable
+        Value find(String name) {
             for (Scope scope = this; scope != null; scope = scope.around) {
                 Value value = scope.names.get(name);
                 if (value != null) {
@@ -114,7 +115,7 @@ final class Interpreter {
             return out.toString();
         } catch (TemplateException failure) {
             throw failure.at(line);
-        } catch (StackOverflowError tooDeep) { // values built within each other without end; no state outlives the call
+        } catch (StackOverflowError tooDeep) { // Values were nested without end. No state outlives the call.
             throw new TemplateException("the template nests values too deep").at(line);
         }
     }
@@ -196,7 +197,7 @@ final class Interpreter {
         out.append(text);
     }
 
-    /** What the body writes, as the filters make it. */
+    /** Returns the body's output after the filters. */
     private Value captured(Expression filtered, List<Statement> body, Scope scope) {
         Scope inner = new Scope(scope);
         String text = written(() -> run(body, inner));
@@ -392,7 +393,10 @@ final class Interpreter {
         return values;
     }
 
-    /** The value, if it can be a key: a tuple only of plain values, since one made of tuples can take for ever to hash. */
+    /**
+     * Returns the value if it can be a key. A tuple may hold only plain values, since nested tuples can take unbounded
+     * time to hash.
+     */
     static Value hashable(Value key) {
         return switch (key) {
             case Value.None _, Value.Numeric _, Value.Text _, Value.Undefined _, Value.Function _, Value.Namespace _ ->
@@ -479,7 +483,7 @@ final class Interpreter {
         return result;
     }
 
-    /** of.name: first what the value itself has, then what it holds. */
+    /** Evaluates of.name: first the value's own attribute, then its item. */
     Value attribute(Value of, String name) {
         if (of instanceof Value.Undefined(String why)) {
             throw new TemplateException(why);
@@ -492,7 +496,7 @@ final class Interpreter {
         return held != null ? held : new Value.Undefined(Operators.type(of) + " has no attribute '" + name + "'");
     }
 
-    /** What the filter attr finds: never what a dict holds. */
+    /** Looks up as the filter attr does, which never finds a dict's items. */
     Value ownAttribute(Value of, String name) {
         Value own = of instanceof Value.Undefined ? null : own(of, name);
         return own != null ? own : new Value.Undefined(Operators.type(of) + " has no attribute '" + name + "'");
@@ -507,7 +511,7 @@ final class Interpreter {
         };
     }
 
-    /** of[key]: first what the value holds, then what it has itself. */
+    /** Evaluates of[key]: first the value's item, then its own attribute. */
     Value item(Value of, Value key) {
         Value found = switch (of) {
             case Value.Undefined(String why) -> throw new TemplateException(why);

@@ -7,8 +7,8 @@ import java.util.regex.Pattern;
 import shoal.bridge.model.text.jinja.Token.Type;
 
 /**
- * Cuts a template into tokens as Jinja does with trim_blocks and lstrip_blocks on and keep_trailing_newline off: the first newline
- * behind a block or comment goes, and so does the white space in front of one that begins its line.
+ * Cuts a template into tokens as Jinja does with trim_blocks and lstrip_blocks on and keep_trailing_newline off: the
+ * first newline after a block or comment is removed, and so is the white space in front of one that begins its line.
  */
 final class Lexer {
     private static final Pattern NAME = Pattern.compile("[\\p{L}_][\\p{L}\\p{N}\\p{M}_]*");
@@ -106,7 +106,7 @@ final class Lexer {
         moveBehind(end, source.charAt(end - 1), true);
     }
 
-    /** Goes on behind the two characters at {@code end}, with the white space that the sign before them takes along. */
+    /** Continues after the two characters at {@code end}, and skips the white space that the preceding sign strips. */
     private void moveBehind(int end, char sign, boolean trims) {
         int next = end + 2;
         if (sign == '-') {

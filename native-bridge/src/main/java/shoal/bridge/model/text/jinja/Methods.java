@@ -8,7 +8,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.Value.Kind;
 
-/** The methods of Python's texts, lists and mappings that change nothing. */
+/** The non-mutating methods of Python's strings, lists and mappings. */
 final class Methods {
     /** Methods that would change a list or mapping: the sandbox that templates are written for refuses them too. */
     private static final Set<String> CHANGES_LIST =
@@ -25,7 +25,8 @@ final class Methods {
     }
 
     /** The method of that name; null if the value has none. One that would change the value is undefined. */
-    @Nullable Value find(Value of, String name) {
+    @Nullable
+    Value find(Value of, String name) {
         return switch (of) {
             case Value.Text text -> {
                 Value.Function.Body body = ofText(text, name);

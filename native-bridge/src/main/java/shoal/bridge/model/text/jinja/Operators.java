@@ -95,7 +95,7 @@ final class Operators {
         throw wrongType(what + " must be an integer and", value);
     }
 
-    /** Goes through it once, as a for does. A generator is used up. */
+    /** Iterates once, as a for loop does. This exhausts a generator. */
     List<Value> iterate(Value value) {
         List<Value> items = switch (value) {
             case Value.Sequence(List<Value> list, Kind _) -> list;

@@ -11,9 +11,11 @@ import shoal.bridge.model.text.jinja.Node.Statement;
 import shoal.bridge.model.text.jinja.Node.Target;
 import shoal.bridge.model.text.jinja.Token.Type;
 
-/** Tokens to a tree, by the grammar of Jinja 3.1 with loop controls, and blocks "generation" read as their body. */
+/**
+ * Parses tokens into a tree, by the grammar of Jinja 3.1 with loop controls. A "generation" block is read as its body.
+ */
 final class Parser {
-    /** Expressions and blocks within each other. */
+    /** The deepest nesting of expressions and blocks. */
     static final int MAX_DEPTH = 120;
 
     static final int MAX_TEMPLATE_LENGTH = 4 << 20;
@@ -33,7 +35,7 @@ final class Parser {
         this.tokens = tokens;
     }
 
-    /** @throws TemplateException with the line of what is no template */
+    /** @throws TemplateException with the line of the syntax error */
     static List<Statement> parse(String template) {
         if (template.length() > MAX_TEMPLATE_LENGTH) {
             throw new TemplateException(
@@ -115,7 +117,7 @@ final class Parser {
 
     // statements
 
-    /** Up to the end or a block that begins with one of those words, which is left at its name. */
+    /** Parses up to the end, or to a block that begins with one of these words, and stops at that word. */
     private List<Statement> statements(String... ends) {
         enter();
         List<Statement> statements = new ArrayList<>();
@@ -147,7 +149,7 @@ final class Parser {
         return statements;
     }
 
-    /** The body of a block up to its end tag, which is taken. */
+    /** Parses a block's body, and consumes its end tag. */
     private List<Statement> body(String end) {
         expect(Type.BLOCK_END);
         List<Statement> body = statements(end);
@@ -625,7 +627,7 @@ final class Parser {
         }
     }
 
-    /** @param begun the name of the first filter comes without a bar */
+    /** @param begun whether the first filter's name comes without a bar */
     private Expression filters(Expression start, boolean begun) {
         Expression value = start;
         boolean named = begun;

@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Texts as Python writes and cuts them. */
+/** Python's string formatting and splitting. */
 final class PythonText {
     private PythonText() {}
 
@@ -148,7 +148,7 @@ final class PythonText {
         return out.append(text, Math.min(from, text.length()), text.length()).toString();
     }
 
-    /** First letters of words large, the others small, as str.title has it. */
+    /** Capitalises the first letter of each word and lowers the others, as str.title does. */
     static String title(String text) {
         StringBuilder out = new StringBuilder();
         boolean inWord = false;

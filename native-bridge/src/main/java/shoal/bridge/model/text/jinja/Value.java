@@ -10,7 +10,10 @@ import java.util.Map;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
-/** What a template can hold: Python's plain values and nothing of Java's. Immutable but for {@link Namespace} and {@link Generator}. */
+/**
+ * What a template can hold: Python's plain values and nothing of Java's. Values are immutable, except {@link Namespace}
+ * and {@link Generator}.
+ */
 sealed interface Value {
     /** Input nested deeper is refused. */
     int MAX_DEPTH = 100;
@@ -21,7 +24,11 @@ sealed interface Value {
 
     record None() implements Value {}
 
-    /** What a name or key stands for that is not there. @param why said when it is used as if it were */
+    /**
+     * The value of a missing name or key.
+     *
+     * @param why the error message if it is used
+     */
     record Undefined(String why) implements Value {
         @Override
         public boolean equals(@Nullable Object other) {
@@ -113,7 +120,7 @@ sealed interface Value {
 
     record Sequence(List<Value> items, Kind kind) implements Value {}
 
-    /** The result of a lazy filter: can be gone through once. */
+    /** The result of a lazy filter, which can be iterated once. */
     final class Generator implements Value {
         private List<Value> rest;
 
@@ -130,12 +137,12 @@ sealed interface Value {
 
     record Dict(SequencedMap<Value, Value> entries) implements Value {}
 
-    /** Names that a template may set from inside loops. Equal to itself alone. */
+    /** Names that a template may set from inside loops. It is equal only to itself. */
     final class Namespace implements Value {
         final Map<String, Value> attributes = new LinkedHashMap<>();
     }
 
-    /** Something to call: a macro, a method of a value, a function of the environment. Equal to itself alone. */
+    /** Something to call: a macro, a method of a value, a function of the environment. It is equal only to itself. */
     final class Function implements Value {
         final String name;
         final Body body;
@@ -157,7 +164,8 @@ sealed interface Value {
         final int depth;
         int index;
 
-        @Nullable Value changed;
+        @Nullable
+        Value changed;
 
         final @Nullable Function recursion;
 

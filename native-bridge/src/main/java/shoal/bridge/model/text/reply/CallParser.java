@@ -78,7 +78,7 @@ final class CallParser {
                 Pattern.compile(object));
     }
 
-    /** Takes the opening of a call if one comes next. {@link #read} then goes on. */
+    /** Takes the opening of a call if one comes next. {@link #read} then continues. */
     boolean begins(boolean inText) {
         return begins(inText ? afterText : first);
     }

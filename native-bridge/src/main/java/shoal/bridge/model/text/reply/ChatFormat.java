@@ -19,11 +19,12 @@ import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 
 /**
- * How one model converses: the prompt of a conversation with tools, the grammar that a request calls for, and the decoder of the reply.
- * All three are read off the model's chat template (docs/TOOLS.md). Any number of threads may use it.
+ * One model's chat format: the prompt of a conversation with tools, the grammar that a request calls for, and the
+ * decoder of the reply. All three are derived from the model's chat template (docs/TOOLS.md). Any number of threads may
+ * use it.
  */
 public final class ChatFormat {
-    /** So many tokens at the end of a prompt hold any marker of thoughts, even if it is spelled byte by byte. */
+    /** This many tokens at the end of a prompt hold any reasoning marker, even one that is spelled byte by byte. */
     private static final int PROMPT_END = 128;
 
     /** @param markerTokens the control tokens that occur in the form's markers, with their texts */
@@ -33,7 +34,10 @@ public final class ChatFormat {
     private final Tokenizer tokenizer;
     private final Dialect plain;
 
-    /** Is made at the first request with tools, so that a fault in a separate template for them does not prevent plain chat. */
+    /**
+     * This is built at the first request with tools, so that a fault in a separate template for them does not prevent
+     * plain chat.
+     */
     private volatile @Nullable Dialect withTools;
 
     /** @throws MalformedException if the tokenizer is not one of a model that generates text */

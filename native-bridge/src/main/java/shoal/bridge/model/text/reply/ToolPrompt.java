@@ -14,7 +14,10 @@ import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Writes into the messages what a template leaves out: the list of tools, earlier calls, or their results. Immutable. */
+/**
+ * Writes into the messages what a template leaves out: the list of tools, earlier calls, or their results. Instances
+ * are immutable.
+ */
 final class ToolPrompt {
     private static final CallForm.Call EXAMPLE = new CallForm.Call("tool_name", Map.of("parameter", "value"));
 

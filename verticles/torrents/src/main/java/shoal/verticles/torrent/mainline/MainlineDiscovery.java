@@ -40,9 +40,10 @@ public final class MainlineDiscovery implements Discovery {
     private int silentRounds;
 
     /**
-     * @param socket stays its maker's to close
+     * @param socket remains the caller's to close
      * @param routers may be empty for the first node of a DHT
-     * @param readOnly whether it answers nobody and announces nothing, as a process should that other machines cannot reach
+     * @param readOnly whether it answers no query and announces nothing, as a process should that other machines cannot
+     *     reach
      */
     public MainlineDiscovery(Vertx vertx, UdpSocket socket, List<Endpoint> routers, boolean readOnly) {
         this.socket = socket;
@@ -169,7 +170,7 @@ public final class MainlineDiscovery implements Discovery {
             this.swarm = swarm;
         }
 
-        /** The DHT keeps the same address for a taker and a seeder. */
+        /** The DHT keeps the same address for a leecher and a seeder. */
         @Override
         public void completed() {}
 
@@ -183,7 +184,7 @@ public final class MainlineDiscovery implements Discovery {
             return "the Mainline DHT (" + (swarm.isPublic() ? state : "not asked, since the torrent is private") + ")";
         }
 
-        /** The DHT has no way to take leave; its nodes forget an address within half an hour. */
+        /** The DHT has no goodbye message; its nodes forget an address within half an hour. */
         @Override
         public Future<Void> stop() {
             if (tracked.computeIfPresent(swarm.infoHash(), (_, all) -> all.remove(this) && all.isEmpty() ? null : all)

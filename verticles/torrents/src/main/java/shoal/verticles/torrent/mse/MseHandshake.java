@@ -17,7 +17,10 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
 
-/** The called side of the handshake. It chooses plain text for the rest of the stream wherever the caller offers that. */
+/**
+ * The responder's side of the handshake. It chooses plain text for the rest of the stream wherever the caller offers
+ * that.
+ */
 final class MseHandshake {
     private static final BigInteger PRIME = new BigInteger(
             "ffffffffffffffffc90fdaa22168c234c4c6628b80dc1cd129024e088a67cc74020bbea63b139b22514a08798e3404dd"
@@ -56,7 +59,8 @@ final class MseHandshake {
     }
 
     /** Null while more bytes are needed. @throws MalformedException if they are neither this handshake nor the plain one */
-    @Nullable Outcome take(ByteBuffer bytes) {
+    @Nullable
+    Outcome take(ByteBuffer bytes) {
         ByteBuffer all = pending.putBytes(bytes).asBuffer();
         if (standsAt(all, 0, PLAIN_START)) {
             return new Outcome(all, null, null);
@@ -84,7 +88,7 @@ final class MseHandshake {
                 .asBuffer());
     }
 
-    /** A hash of the secret marks the end of the caller's padding, and the hash behind it names the torrent. */
+    /** A hash of the secret marks the end of the caller's padding, and the hash after it names the torrent. */
     private @Nullable Ciphers findTorrent(ByteBuffer all) {
         byte[] mark = hash("req1", secret);
         int at = KEY_BYTES;
@@ -114,7 +118,7 @@ final class MseHandshake {
         return new Ciphers(rc4(hash("keyA", secret, infoHash)), rc4(hash("keyB", secret, infoHash)));
     }
 
-    /** The caller sends 8 zeros, what it offers, padding, and a first payload; the last two each behind their length. */
+    /** The caller sends 8 zeros, what it offers, padding, and a first payload; the last two each after their length. */
     private @Nullable Outcome negotiate(ByteBuffer all, Ciphers agreed) {
         int paddingAt = encryptedFrom + 14;
         if (!decrypt(all, paddingAt, agreed)) {

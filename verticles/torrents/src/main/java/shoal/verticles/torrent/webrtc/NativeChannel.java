@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One data channel of webrtc-java, with flow control. What is sent before it opens waits for that. */
 final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
-    /** A larger buffer was no faster, and at 16 MiB the library closes the channel without a word to either end. */
+    /** A larger buffer was no faster, and at 16 MiB the library closes the channel without notifying either end. */
     private static final int BUFFER = 1 << 20;
 
     /** The library cannot be told to stop receiving, so this bounds what waits for the event loop. */
@@ -30,7 +30,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
 
     private static final int MAX_WAITING_SENDS = 16_384;
 
-    /** A full buffer is looked at about as often as a quarter of it drains. */
+    /** A full buffer is polled about as often as a quarter of it drains. */
     private static final long MIN_POLL_MILLIS = 2;
 
     private static final long MAX_POLL_MILLIS = 64;
@@ -151,7 +151,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
         }
     }
 
-    /** Futures settle only from here, so nobody reuses a buffer that this thread still reads. */
+    /** Futures settle only from here, so no caller reuses a buffer that this thread still reads. */
     private void pump() {
         pumpIsDue.set(false);
         RTCDataChannel attached = channel;
@@ -219,7 +219,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
         return into.slice(0, into.position());
     }
 
-    /** On the library's calling thread, before the connection closes. */
+    /** Runs on the library's calling thread, before the connection closes. */
     void close() {
         isClosed = true;
         pump();
@@ -230,7 +230,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
         }
     }
 
-    /** On the library's calling thread, after the connection has closed. */
+    /** Runs on the library's calling thread, after the connection has closed. */
     void dispose() {
         RTCDataChannel attached = channel;
         channel = null;

@@ -169,7 +169,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
     private void watch(long now) {
         if (control != null) {
             control.tick();
-            // A channel can close at one end without a word to the other, while ICE goes on as if all were well.
+            // A channel can close at one end without notifying the other, while ICE still reports a healthy connection.
             if (control.hasHeard() && control.isTab()) {
                 deadlineNanos = now + SILENCE_NANOS;
             }

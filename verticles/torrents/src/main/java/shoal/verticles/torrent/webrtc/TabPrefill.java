@@ -15,7 +15,10 @@ import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Translates between one tab's control channel and a node that reads its prompt, for one prompt at a time (docs/BROWSER.md). */
+/**
+ * Translates between one tab's control channel and a node that prefills its prompt, for one prompt at a time
+ * (docs/BROWSER.md).
+ */
 final class TabPrefill {
     private static final int MAX_ID_LENGTH = 64;
     private static final int MAX_TYPE_LENGTH = 8;
@@ -125,7 +128,7 @@ final class TabPrefill {
             return id.equals(message.path("requestId").stringValue(""));
         }
 
-        /** A tab speaks only after an offer, and the node ends a stream on which too much is said. */
+        /** A tab may send only after an offer, and the node ends a stream that sends too much. */
         void send(PrefillMessage message) {
             if (node.succeeded() && !node.result().isFull()) {
                 node.result().send(message.toFrame());
