@@ -20,7 +20,7 @@ enum { TILE_QUERIES = 6, TILE_SUMS = 6, TILE_VECTORS = 4 };
 
 INLINE int vectors_for(int queries) { return 4 * queries <= TILE_SUMS ? 4 : 2 * queries <= TILE_SUMS ? 2 : 1; }
 
-/* Pages that all queries pass while they are in the first cache. The next ones are prefetched meanwhile: pages lie far apart. */
+/* Pages that all queries pass while they are in L1. The next ones are prefetched meanwhile: pages lie far apart. */
 #define RUN_PAGES 4
 
 /* As CacheType.java numbers them. */
@@ -228,8 +228,8 @@ INLINE void all_scores(int type, const struct attention *a, int count, float *q,
 }
 
 /*
- * Queries lie in the order of their positions, so all of a tile see what both its first and its last one see. Each adds what lies before
- * and behind that by itself: a share of 0 would not hide a value that is no number.
+ * Queries lie in the order of their positions, so all of a tile see what both its first and its last one see. Each adds
+ * what lies before and after that by itself: a share of 0 would not hide a value that is no number.
  */
 INLINE void all_values(int type, const struct attention *a, int count, const float *shares, int span, int start, float *totals) {
     memset(totals, 0, sizeof(float) * count * a->size);

@@ -11,7 +11,7 @@ INLINE const uint8_t *cached_at(int type, const struct cached_rows *r, int row, 
     return (const uint8_t *)(uintptr_t)r->addresses[row] + (size_t)(r->column + c) * (type == F32 ? 4 : 2);
 }
 
-/* Prefetches columns from..to-1 of rows first..end-1, as far as there are any. A long context does not fit the second cache. */
+/* Prefetches columns from..to-1 of rows first..end-1, as far as there are any. A long context does not fit L2. */
 INLINE void ask_rows(int type, const struct cached_rows *r, int first, int end, int from, int to) {
     for (int row = first; row < min_of(end, r->count); row++) {
         for (int c = from; c < to; c += type == F32 ? 16 : 32) {

@@ -1,7 +1,7 @@
 /* Packs the types of coded_blocks.h to panels, for many tokens. multiply.h includes this file. */
 #include "coded_blocks.h"
 
-/* One row's block as a panel wants it, but for the transposition. */
+/* One row's block as a panel wants it, except for the transposition. */
 struct expanded {
     __m256i levels[8];
     __m256 scales[3]; /* of the parts, of their first halves, of their second halves */

@@ -32,7 +32,7 @@ static inline void put_big(uint8_t *out, uint32_t word) {
     memcpy(out, &word, 4);
 }
 
-/* What is left of a message behind its whole blocks, padded: 64 or 128 bytes. Returns the number of blocks. */
+/* What is left of a message after its whole blocks, padded: 64 or 128 bytes. Returns the number of blocks. */
 static size_t sha256_tail(const uint8_t *message, size_t length, uint8_t *tail) {
     size_t rest = length % 64, blocks = rest < 56 ? 1 : 2;
     memset(tail, 0, 128);
@@ -301,8 +301,10 @@ int32_t hash_sha256(int32_t variant, const uint8_t *const *messages, size_t coun
     return 0;
 }
 
-/* BLAKE3 chaining values, 32 bytes each to out, of count inputs of blocks * 64 bytes that lie one behind the other: chunks (16
- * blocks), numbered from counter, or parents (1 block), for which counter is 0. Returns as above. */
+/*
+ * BLAKE3 chaining values, 32 bytes each to out, of count inputs of blocks * 64 bytes that lie consecutively: chunks (16
+ * blocks), numbered from counter, or parents (1 block), for which counter is 0. Returns as above.
+ */
 int32_t hash_blake3(int32_t variant, const uint8_t *input, size_t count, size_t blocks, uint64_t counter, uint8_t *out) {
     if (!(variant & (AVX512 | AVX2)) || (variant & ~hash_variants())) return -1;
     const size_t size = 64 * blocks;

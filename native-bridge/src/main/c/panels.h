@@ -5,7 +5,7 @@
  */
 #include "panel_pack.h"
 
-/* Rows that are packed at once, and then gone over tile by tile: two panels. More would leave the second cache. */
+/* Rows that are packed at once, and then gone over tile by tile: two panels. More would leave L2. */
 #define ROWS_AT_ONCE (2 * PANEL_ROWS)
 
 /* Panels that share the loads of a tile's levels. */

@@ -16,8 +16,8 @@
 #define INLINE static inline __attribute__((always_inline))
 
 /*
- * Prefetches weights that a stream reaches in AHEAD bytes. On x86 they go to the second cache, since streams are a third
- * faster that way (docs/adr/0038).
+ * Prefetches weights that a stream reaches in AHEAD bytes. On x86 they go to L2, since streams are a third faster that
+ * way (docs/adr/0038).
  */
 #ifdef __aarch64__
 enum { AHEAD = 768 };

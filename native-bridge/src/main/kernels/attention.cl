@@ -1,5 +1,5 @@
 /*
- * Keys and values: how they are kept, attention over them, and copies of their pages. Compiled behind layers.cl.
+ * Keys and values: how they are kept, attention over them, and copies of their pages. It is compiled after layers.cl.
  */
 
 /*

@@ -1,5 +1,5 @@
 /*
- * The most likely tokens, so that logits need not leave the device. Compiled behind layers.cl.
+ * The most likely tokens, so that logits need not leave the device. Compiled after layers.cl.
  *
  * Before another comes the one with the higher logit, among equals the one with the lower id; 0 and -0 are equal.
  */

@@ -1,6 +1,4 @@
-/*
- * The operations of CacheOp.java, which says what each computes. Compiled behind rows.cl.
- */
+/* The operations of CacheOp.java, which says what each computes. It is compiled after rows.cl. */
 
 /* Positions first..end-1 lead from one state block to another, or to the same. Block -1 stands for zeros. */
 typedef struct {

@@ -3,7 +3,7 @@
  * has WIDE_LANES work-items, "one group of TEAMS" has TEAMS * WIDE_LANES; where it says "one work-item per value", the last group may reach beyond count.
  *
  * batch describes the tokens that are computed: their positions; then as many places in batch where the page numbers of their
- * sequences begin; then what some operations want to know, at places that they are told.
+ * sequences begin; then what some operations want to know, at places that they are given.
  */
 
 /* Of PART values that share a scale; all levels are 0 where it is. */

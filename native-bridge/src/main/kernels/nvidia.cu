@@ -1,5 +1,5 @@
 /*
- * Products as NVIDIA's GPUs do them best; compiled behind products.cl, from compute capability 8.0 on. They take and give what the
+ * Products as NVIDIA's GPUs do them best; compiled after products.cl, from compute capability 8.0 on. They take and give what the
  * kernels there do.
  *
  * Weights pass through shared memory by asynchronous copies, so that global memory is read in whole lines, far ahead of its use. Each

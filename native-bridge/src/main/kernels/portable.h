@@ -69,7 +69,9 @@ typedef unsigned short ushort;
 typedef unsigned int uint;
 typedef unsigned long long wide;
 
-/* What C++ has no word for. Who brings these functions along (a test that runs kernels on a CPU) says so. */
+/*
+ * These operations have no C++ spelling. A test that runs the kernels on a CPU supplies them, and defines this macro.
+ */
 #ifndef INSTRUCTIONS_GIVEN
 
 FUNCTION float half_at(const unsigned short *at) {
@@ -86,7 +88,7 @@ FUNCTION void half_to(float value, unsigned short *at) {
 
 #if __CUDA_ARCH__ >= 800
 
-/* Copies 16 bytes to memory shared by a group, both at multiples of 16, while the work-item goes on. */
+/* Copies 16 bytes to memory shared by a group, both at multiples of 16, while the work-item continues. */
 FUNCTION void copy_async(void *to, const void *from) {
     asm volatile("cp.async.cg.shared.global [%0], [%1], 16;" ::"r"((unsigned)__cvta_generic_to_shared(to)), "l"(from) : "memory");
 }

@@ -1,9 +1,9 @@
 /*
- * Products with F16 and BF16 on NVIDIA's tensor cores; compiled behind nvidia.cu, from compute capability 8.0 on. They take and give what
+ * Products with F16 and BF16 on NVIDIA's tensor cores; compiled after nvidia.cu, from compute capability 8.0 on. They take and give what
  * the kernels of products.cl do, for columns that are a multiple of 32.
  *
  * Activations are rounded to the weights' type, sums are F32. Each output is one chain of multiply_half over its columns in rising
- * order, 16 at a time, whoever makes it: so one token and many agree to the last bit. Tokens are the rows of the first factor, weights
+ * order, 16 at a time, in every kernel, so one token and many agree to the last bit. Tokens are the rows of the first factor, weights
  * the columns of the second.
  */
 #if (defined(TYPE_F16) || defined(TYPE_BF16)) && __CUDA_ARCH__ >= 800

@@ -6,8 +6,8 @@ import shoal.codec.base.Bounds;
 import shoal.codec.wire.Frame;
 
 /**
- * Draws which stages are recomputed at a checkpoint. Each has the same chance every time, so a stage never knows that it is safe, and
- * one that was passed over too often is drawn for certain.
+ * Draws which stages are recomputed at a checkpoint. Each has the same chance every time, so a stage never knows that
+ * it is safe, and one that was skipped too often is drawn for certain.
  */
 public final class AuditDraw {
     private static final int MAX_STAGES = 4096;

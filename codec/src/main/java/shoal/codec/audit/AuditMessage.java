@@ -62,7 +62,7 @@ public sealed interface AuditMessage {
         }
     }
 
-    /** All verdicts of the sender that stand. They replace those that it told before. */
+    /** All verdicts of the sender that stand. They replace those that it sent before. */
     record Verdicts(List<Verdict> verdicts) implements AuditMessage {
         public static final int MAX = 1024;
 

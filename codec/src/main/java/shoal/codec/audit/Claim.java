@@ -13,14 +13,18 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /**
- * "These layers, given this input from position 0 on, give this output." A claim is true or false whoever made the input, so a node
- * that computes correctly cannot be framed by its neighbours. It covers keys, values and states too, since they follow from the input.
+ * "These layers, given this input from position 0 on, give this output." A claim is true or false regardless of where
+ * the input came from, so a node that computes correctly cannot be framed by its neighbours. It covers keys, values and
+ * states too, since they follow from the input.
  *
  * @param length how many positions it covers
  * @param input the {@link HashChain} of the rows that came in, as they travelled
  * @param choice null unless the layers are the last ones
- * @param output the chain of the rows that went on; for the last layers, of the tokens at the positions {@code choice.first..length}
- * @param logits the chain of the hashes of the logits that these tokens were chosen by, so that an error shows though it changed no token; empty for other layers */
+ * @param output the chain of the rows that went on; for the last layers, of the tokens at the positions
+ *     {@code choice.first..length}
+ * @param logits the chain of the hashes of the logits that these tokens were chosen by, so that an error shows though
+ *     it changed no token; empty for other layers
+ */
 public record Claim(
         StageSetup setup,
         int length,

@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Sampling;
 
 /**
- * Claims of one pipeline that do not fit each other or the tokens. Either side may be at fault, so this convicts nobody.
+ * Claims of one pipeline that do not fit each other or the tokens. Either side may be at fault, so this convicts
+ * neither.
  *
  * @param before the stage that gave, or -1 if it is the coordinator
  * @param after the stage that took, or -1 if it is the coordinator

@@ -10,7 +10,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
 
 /**
- * A signed claim with the input that it speaks of. Whoever has the model can recompute it, and needs to trust nobody.
+ * A signed claim with the input that it covers. It can be recomputed with the model alone, without trusting any node.
  *
  * @param model its name, for the reader
  * @param choosing null unless the layers are the last ones

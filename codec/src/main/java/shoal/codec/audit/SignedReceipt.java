@@ -10,7 +10,7 @@ import shoal.codec.member.Signed;
 /** A receipt as a client gets it. */
 public record SignedReceipt(Receipt receipt, NodeSignature coordinator) {
     /**
-     * Checks all that needs no model. The stages' claims come first, since they tell best what was changed.
+     * Checks all that needs no model. The stages' claims come first, since they show best what was changed.
      *
      * @throws MalformedException with the first thing that does not fit
      */

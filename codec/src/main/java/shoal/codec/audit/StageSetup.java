@@ -20,7 +20,7 @@ import shoal.codec.wire.Frame;
  * @param cache how keys and values are kept, as {@code compute.cache} names it
  * @param contextLength matters because LongRoPE turns positions by it
  * @param input how rows come in; F32 for a first stage, which takes token ids
- * @param output how rows go on; F32 for a last stage, which chooses tokens
+ * @param output how rows go out; F32 for a last stage, which chooses tokens
  */
 public record StageSetup(
         Hash256 model,

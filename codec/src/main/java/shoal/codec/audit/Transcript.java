@@ -44,7 +44,7 @@ public final class Transcript {
         return changed;
     }
 
-    /** A row after a gap is passed over: no claim can cover it. */
+    /** A row after a gap is ignored: no claim can cover it. */
     public void gave(int position, ByteBuffer row) {
         if (position <= outputs.size()) {
             put(outputs, position, row);

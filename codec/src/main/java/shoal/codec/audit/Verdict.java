@@ -8,7 +8,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 
 /**
- * A coordinator has recomputed a signed claim and found it false. It holds only hashes, so everybody may see it.
+ * A coordinator has recomputed a signed claim and found it false. It holds only hashes, so it can be published.
  *
  * @param right the {@link Claim#result} that the coordinator computed
  * @param evidence where the {@link Evidence} lies on the judge's machine

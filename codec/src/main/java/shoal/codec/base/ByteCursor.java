@@ -105,7 +105,7 @@ public final class ByteCursor {
         return slice;
     }
 
-    /** Refuses bytes behind the last field. */
+    /** Rejects bytes after the last field. */
     public void expectEnd(String what) {
         if (buffer.hasRemaining()) {
             throw new MalformedException(what + " has " + buffer.remaining() + " bytes behind its last field");

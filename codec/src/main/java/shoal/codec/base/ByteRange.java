@@ -7,7 +7,7 @@ public record ByteRange(long offset, long size) {
         Bounds.requireRange("size", size, 0, Long.MAX_VALUE - offset);
     }
 
-    /** The byte behind the last. */
+    /** Returns the offset after the last byte. */
     public long end() {
         return offset + size;
     }

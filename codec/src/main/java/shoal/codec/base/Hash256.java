@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
-/** A SHA-256 value: 32 bytes, compared as an unsigned big-endian number. Immutable. */
+/** A SHA-256 value: 32 bytes, compared as an unsigned big-endian number. Instances are immutable. */
 public final class Hash256 implements Comparable<Hash256> {
     public static final int SIZE_BYTES = 32;
     public static final Hash256 ZERO = new Hash256(new byte[SIZE_BYTES]);

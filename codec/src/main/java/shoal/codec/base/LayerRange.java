@@ -34,7 +34,7 @@ public record LayerRange(int first, int last) implements Comparable<LayerRange> 
         return other.first >= first && other.last <= last;
     }
 
-    /** Whether other begins right behind this one. */
+    /** Whether other begins right after this one. */
     public boolean isFollowedBy(LayerRange other) {
         return other.first == last + 1;
     }

@@ -3,11 +3,11 @@ package shoal.codec.base;
 import java.util.List;
 
 /**
- * Something that decides. It has no socket, clock, thread, logger or randomness of its own: what happens comes in with the
- * time, what to do goes out. One thread at a time.
+ * A state machine without I/O. It has no socket, clock, thread, logger or randomness of its own: events come in with
+ * the time, and effects go out. Only one thread may use it at a time.
  *
- * @param <I> what can happen, a sealed family
- * @param <O> what it can want, a sealed family
+ * @param <I> the events, a sealed family
+ * @param <O> the effects, a sealed family
  */
 public interface Machine<I, O> {
     /**

@@ -1,6 +1,9 @@
 package shoal.codec.base;
 
-/** Who a node is: SHA-256 of the public key (SubjectPublicKeyInfo, DER) in its certificate. Also its place in the DHT. */
+/**
+ * A node's identity: the SHA-256 of the public key (SubjectPublicKeyInfo, DER) in its certificate. It is also its place
+ * in the DHT.
+ */
 public record NodeId(Hash256 hash) implements Comparable<NodeId> {
     /** The id that belongs to an encoded public key. */
     public static NodeId ofPublicKey(byte[] subjectPublicKeyInfo) {

@@ -26,7 +26,11 @@ public record PeerAddress(String compact) {
         return new PeerAddress(new String(ip, StandardCharsets.ISO_8859_1) + portBytes(port));
     }
 
-    /** Reads addresses that stand one behind the other. @throws MalformedException if the last one is cut off */
+    /**
+     * Reads consecutive addresses.
+     *
+     * @throws MalformedException if the last one is cut off
+     */
     public static List<PeerAddress> list(String latin1, int bytesEach) {
         if (latin1.length() % bytesEach != 0) {
             throw new MalformedException(

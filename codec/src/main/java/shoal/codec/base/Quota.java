@@ -31,7 +31,7 @@ public final class Quota<K> {
         sum--;
     }
 
-    /** Whether all places are taken, whoever asks. */
+    /** Returns whether all places are taken, for any requester. */
     public boolean isFull() {
         return sum >= total;
     }

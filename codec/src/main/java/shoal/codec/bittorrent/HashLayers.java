@@ -50,7 +50,10 @@ public final class HashLayers {
         return Integer.highestOneBit(pieces.count() - 1) << 1;
     }
 
-    /** The requests whose answers, one behind the other, begin with the piece layer. They ask for no proofs, since the root checks the whole. */
+    /**
+     * The requests whose answers, concatenated, begin with the piece layer. They ask for no proofs, since the root
+     * checks the whole.
+     */
     public static List<HashRange> requestsFor(Hash256 root, Pieces pieces) {
         int count = Math.min(HASHES_PER_REQUEST, width(pieces));
         return IntStream.range(0, Math.ceilDiv(pieces.count(), count))
@@ -79,7 +82,7 @@ public final class HashLayers {
         }
         var out = new ByteWriter();
         out.putBytes(ByteBuffer.wrap(layers.get(level), SIZE * range.index(), SIZE * range.count()));
-        // The asker computes the layers that its range covers, so these count but have no uncle.
+        // The requester computes the layers that its range covers, so these count but have no uncle.
         int covered = Integer.SIZE - Integer.numberOfLeadingZeros(range.count() - 1);
         for (int up = Math.max(1, covered); up <= range.proofLayers(); up++) {
             out.putBytes(ByteBuffer.wrap(layers.get(level + up), SIZE * (range.index() >> up ^ 1), SIZE));

@@ -23,7 +23,7 @@ public final class PeerDecoder {
     private boolean greeted;
 
     /**
-     * Takes all that remains of bytes, and hands on each message that is whole.
+     * Takes all that remains of bytes, and passes on each complete message.
      *
      * @throws MalformedException if they are no peer wire; the decoder is of no further use then
      */

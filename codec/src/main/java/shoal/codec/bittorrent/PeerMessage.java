@@ -62,7 +62,7 @@ public sealed interface PeerMessage {
             return (long) piece * torrent.pieceLength() + offset;
         }
 
-        /** The last piece counts as whole: in a v2 torrent libtorrent asks for the padding behind the file too. */
+        /** The last piece counts as whole: in a v2 torrent libtorrent asks for the padding after the file too. */
         public boolean liesIn(Pieces torrent) {
             return piece < torrent.count() && offset + size <= torrent.pieceLength();
         }
@@ -105,6 +105,6 @@ public sealed interface PeerMessage {
 
     record HashReject(HashRange range) implements PeerMessage {}
 
-    /** A message that a peer may pass over, such as a DHT port, a suggestion, or one of a later extension. */
+    /** A message that a peer may ignore, such as a DHT port, a suggestion, or one of a later extension. */
     record Other(int id) implements PeerMessage {}
 }

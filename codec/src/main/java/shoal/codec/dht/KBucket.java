@@ -8,14 +8,14 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
- * Up to {@link #K} contacts at one distance, least recently seen first, and as many replacements that wait. Who has long been
- * there stays while it answers (paper, sections 2.2 and 4.1). Bounded, whatever comes in.
+ * Up to {@link #K} contacts at one distance, least recently seen first, and as many waiting replacements. An old
+ * contact stays while it answers (paper, sections 2.2 and 4.1). The size is bounded for any input.
  */
 final class KBucket {
     /** So many contacts that they will hardly all fail within an hour (paper, section 2.1). */
     static final int K = 20;
 
-    /** Silences in a row after which a contact goes even if nobody waits for its place. */
+    /** After this many failures in a row, a contact is removed even if no replacement waits. */
     static final int MAX_FAILURES = 3;
 
     private static final class Entry {
@@ -39,10 +39,10 @@ final class KBucket {
     private final List<Entry> replacements = new ArrayList<>();
 
     /**
-     * A peer whose id is proven was heard.
+     * Records a message from an authenticated peer.
      *
-     * @param answered it answered us at these endpoints; false: it came to us and says that it is reached there
-     * @return whom to ask for life before the newcomer may have its place; empty where no such question arises
+     * @param answered true if it answered at these endpoints, false if it contacted us and only claims them
+     * @return the contact to ping before the newcomer may replace it, if any
      */
     Optional<Contact> seen(Contact contact, boolean answered, long nowNanos) {
         int index = indexOf(entries, contact.id());
@@ -78,7 +78,10 @@ final class KBucket {
         return Optional.of(entries.getFirst().contact);
     }
 
-    /** A question to the contact brought no answer: it goes if it never answered, if somebody waits, or after several. */
+    /**
+     * Records an unanswered query. The contact is removed if it never answered, if a replacement waits, or after
+     * several failures.
+     */
     void failed(NodeId id) {
         int waiting = indexOf(replacements, id);
         if (waiting >= 0) {
@@ -144,7 +147,7 @@ final class KBucket {
         return index < 0 ? Long.MIN_VALUE : entries.get(index).seenNanos;
     }
 
-    /** Those not heard since a time. */
+    /** Returns the contacts that have been silent since a time. */
     List<Contact> staleSince(long nanos) {
         return entries.stream()
                 .filter(entry -> entry.seenNanos < nanos)

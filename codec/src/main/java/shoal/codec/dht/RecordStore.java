@@ -14,8 +14,9 @@ import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 
 /**
- * The provider records that this node keeps for all: only authentic ones, the newest of each provider under each key, until they
- * expire. A record whose life is zero withdraws its elders. Bounded per key, per provider and in all.
+ * The provider records that this node stores for the network. It keeps the newest authentic record of each provider
+ * under each key, until it expires. A record with a lifetime of zero withdraws the earlier ones. The store is bounded
+ * per key, per provider and in total.
  */
 final class RecordStore {
     static final int MAX_PER_KEY = 512;
@@ -36,14 +37,17 @@ final class RecordStore {
         this.authentic = authentic;
     }
 
-    /** Whether the record is what it says, of now, and in force. Signatures are checked last: they cost most. */
+    /**
+     * Returns whether the record is authentic, recent and unexpired. The signature is checked last, because it costs
+     * most.
+     */
     boolean isValid(SignedRecord signed, long nowSeconds) {
         return signed.record().issuedAtSeconds() <= nowSeconds + MAX_SKEW_SECONDS
                 && endSeconds(signed.record()) > nowSeconds
                 && authentic.test(signed);
     }
 
-    /** Whether the record is kept now (a newer one of the same provider counts as refusal). */
+    /** Returns whether the record was stored. It is refused if a newer one of the same provider exists. */
     boolean add(SignedRecord signed, long nowSeconds) {
         ProviderRecord record = signed.record();
         Hash256 distance = record.key().xor(self);

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 
 /**
- * What this node itself provides, and when each key is due to be told again (paper, section 2.5): well before its record
- * expires, and sooner while few nodes hold it, since then the network is young.
+ * The keys that this node provides, and when each is due to be republished (paper, section 2.5). That is well before
+ * its record expires, and sooner while few nodes hold it, since the network is then young.
  */
 final class Republisher {
     static final long LIFETIME_SECONDS = 3600;
@@ -75,7 +75,7 @@ final class Republisher {
         return due;
     }
 
-    /** The key was told to so many nodes. */
+    /** Records that the key was announced to this many nodes. */
     void told(Hash256 key, int count, long nowNanos) {
         Entry entry = entries.get(key);
         if (entry != null) {

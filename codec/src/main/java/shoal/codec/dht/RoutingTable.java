@@ -24,7 +24,7 @@ final class RoutingTable {
         this.self = self;
     }
 
-    /** As {@link KBucket#seen}; our own id is passed over. */
+    /** As {@link KBucket#seen}; our own id is ignored. */
     Optional<Contact> seen(Contact contact, boolean answered, long nowNanos) {
         return contact.id().equals(self)
                 ? Optional.empty()
@@ -50,7 +50,8 @@ final class RoutingTable {
         var found = new ArrayList<Contact>(2 * KBucket.K);
         int own = Math.min(bucketIndex(target), buckets.size());
         addClosest(found, own, Math.min(own + 1, buckets.size()), target);
-        if (found.size() < count) { // all that share more bits with us differ from the target in that bucket's
+        if (found.size()
+                < count) { // All contacts that share more bits with us differ from the target in that bucket's bit.
             addClosest(found, own + 1, buckets.size(), target);
         }
         for (int bucket = own - 1; bucket >= 0 && found.size() < count; bucket--) {
@@ -95,7 +96,7 @@ final class RoutingTable {
         return bucketOf(id).seenNanos(id);
     }
 
-    /** Those not heard since a time, longest silent first. */
+    /** Returns the contacts that have been silent since a time, longest first. */
     List<Contact> staleSince(long nanos) {
         var stale = new ArrayList<Contact>();
         for (KBucket bucket : buckets) {

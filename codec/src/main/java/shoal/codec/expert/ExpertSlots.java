@@ -6,7 +6,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
- * Shares a memory limit out among experts of different sizes. A slot is used again and again for experts of one size, so that paging
+ * Shares a memory limit out among experts of different sizes. A slot is reused for experts of one size, so that paging
  * allocates nothing; each size gets the same share of its experts.
  */
 public final class ExpertSlots {

@@ -14,8 +14,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Reads a prompt and names the clusters of experts that it will probably need: by keyword rules, and where none matches by a naive Bayes
- * classifier over the trained clusters. Its answer is only ever prefetched. One thread at a time.
+ * Reads a prompt and names the clusters of experts that it will probably need: by keyword rules, and where none matches
+ * by a naive Bayes classifier over the trained clusters. Its answer only drives prefetching. This class is not
+ * thread-safe.
  */
 public final class Gatekeeper {
     /** A trained cluster is named if it is at least this likely. */

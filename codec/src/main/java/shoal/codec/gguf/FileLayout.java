@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A GGUF file that somebody with files can write in one pass, from front to back: the header, then the ranges. What lies
- * between two ranges, or behind the last, is padding: zero bytes.
+ * The plan of a GGUF file that can be written in one pass, from front to back: the header, then the ranges. What lies
+ * between two ranges, or after the last, is padding: zero bytes.
  *
  * @param header from byte 0; not a copy, read only
  * @param ranges by target offset, none overlapping, none in the header

@@ -9,7 +9,7 @@ import java.util.SequencedMap;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 
-/** Makes the header of a GGUF file, little-endian, and says where its tensors go. Touches no file. */
+/** Makes the header of a GGUF file, little-endian, and says where its tensors go. It touches no file. */
 public final class GgufWriter {
     private GgufWriter() {}
 
@@ -20,7 +20,7 @@ public final class GgufWriter {
      * @param gguf as {@link GgufReader} would read it
      */
     public record Written(byte[] header, Gguf gguf) {
-        /** The whole file, with the padding behind the last tensor that ggml writes too. */
+        /** The whole file, with the padding after the last tensor that ggml writes too. */
         public long fileSize() {
             return align(gguf.dataEnd(), gguf.alignment());
         }
@@ -32,8 +32,8 @@ public final class GgufWriter {
     }
 
     /**
-     * Lays the tensors out one behind the other in the order given, each at a multiple of the alignment that the metadata has
-     * (32 where it has none); their offsets are not looked at.
+     * Lays the tensors out one after another in the order given, each at a multiple of the alignment that the metadata
+     * has (32 where it has none); their offsets are ignored.
      *
      * @param version 2 or 3
      * @throws IllegalArgumentException if two tensors have one name

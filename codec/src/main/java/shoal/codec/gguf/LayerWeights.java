@@ -5,7 +5,7 @@ import java.util.List;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.ModelManifest;
 
-/** What the parts of a model weigh: to keep, and for one token to pass through. */
+/** The sizes of a model's parts: in memory, and as bytes that one token reads. */
 public final class LayerWeights {
     private LayerWeights() {}
 
@@ -60,7 +60,7 @@ public final class LayerWeights {
             boolean last = shard.index() == manifest.shards().size() - 1;
             boolean only = manifest.shards().size() == 1;
             long beside = Math.max(0, shard.size() - metadataBytes - layers);
-            long head = !last ? 0 : only ? beside / 2 : beside; // of an only shard half of that is the embedding
+            long head = !last ? 0 : only ? beside / 2 : beside; // In a single shard, half of that is the embedding.
             parts.add(new Part(shard.layers(), shard.size(), layers + head));
         }
         return parts;

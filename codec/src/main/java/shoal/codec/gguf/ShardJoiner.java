@@ -18,7 +18,7 @@ public final class ShardJoiner {
     /**
      * Joins shards given in any order; a range's source file is the index in this list.
      *
-     * @throws MalformedException naming the shard that is missing, there twice, or of another model
+     * @throws MalformedException naming the shard that is missing, duplicated, or from another model
      */
     public static FileLayout plan(List<Gguf> shards) {
         if (shards.isEmpty()) {

@@ -31,7 +31,7 @@ public final class ShardKeys {
     /** UInt32[]: for each tensor of the shard, its number in the whole model, from 0 and rising. */
     public static final String TENSOR_ORDER = "shoal.tensors.order";
 
-    /** Text[], one per shard like the five behind it: the file's name. */
+    /** Text[], one per shard like the five after it: the file's name. */
     public static final String MANIFEST_NAMES = "shoal.manifest.names";
 
     /** Text[]: hexadecimal. */

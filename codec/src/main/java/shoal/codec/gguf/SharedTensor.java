@@ -5,7 +5,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * A tensor that two files have with the same name, type and shape. Its bytes may still differ, so whoever copies it checks a hash.
+ * A tensor that two files have with the same name, type and shape. Its bytes may still differ, so code that copies it
+ * must check a hash.
  *
  * @param from its offset in the older file
  * @param to its offset in the newer file

@@ -61,7 +61,7 @@ public final class SplitPlan {
         return sum;
     }
 
-    /** What to write for one shard. Made anew at each call: it holds all of the model's metadata. */
+    /** What to write for one shard. It is rebuilt on each call, because it holds all of the model's metadata. */
     public FileLayout layout(Shard shard) {
         SequencedMap<String, MetadataValue> metadata = modelMetadata();
         metadata.put(ShardKeys.SHARD_INDEX, new MetadataValue.UInt32(shard.index()));

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
-/** Tells which stages need a tensor. A model and its shards give the same answers. */
+/** Determines which stages need a tensor. A model and its shards give the same answers. */
 public final class TensorPlaces {
     private static final String EMBEDDING = "token_embd.weight";
     private static final String PER_LAYER_TABLE = "per_layer_token_embd.weight";

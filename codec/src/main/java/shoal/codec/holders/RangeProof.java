@@ -73,7 +73,7 @@ public record RangeProof(Pieces pieces, ByteRange range) {
         return new Margins(new byte[HASH * blocksBefore() + headBytes()], new byte[tailBytes() + HASH * blocksAfter()]);
     }
 
-    /** Of the bytes with their margins. */
+    /** Returns the size of the bytes with their margins. */
     public long wireBytes() {
         return (long) HASH * (blocksBefore() + blocksAfter()) + headBytes() + range.size() + tailBytes();
     }

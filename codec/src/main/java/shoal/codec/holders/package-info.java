@@ -1,4 +1,4 @@
-/** Experts between machines: how one is proven, where it comes from, and who holds which. */
+/** Experts on other machines: their Merkle proofs, their holders, and the choice of a source. */
 @NullMarked
 package shoal.codec.holders;
 

@@ -14,7 +14,9 @@ import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Bencode;
 
-/** The immutable and the signed items that others have put here (BEP 44). When it is full, what was put longest ago goes. */
+/**
+ * The immutable and the signed items that others have put here (BEP 44). When it is full, the oldest item is evicted.
+ */
 final class ItemStore {
     static final int MAX_ITEMS = 700;
 

@@ -19,7 +19,7 @@ sealed interface Krpc {
     /** @param readOnly whether the sender answers no queries (BEP 43) */
     record Query(String transaction, String method, Bencode.Dict arguments, boolean readOnly) implements Krpc {}
 
-    /** @param observed the asker's address as the answerer sees it (BEP 42) */
+    /** @param observed the requester's address as the responder sees it (BEP 42) */
     record Reply(
             String transaction,
             Bencode.Dict values,
@@ -118,7 +118,7 @@ sealed interface Krpc {
         return from.get(key) instanceof Bencode.Int(long value) && value != 0;
     }
 
-    /** @throws MalformedException if the key has not 20 bytes */
+    /** @throws MalformedException if the key does not have 20 bytes */
     static Hash160 id(Bencode.Dict from, String key) {
         String bytes = text(from, key);
         if (bytes.length() != Hash160.SIZE_BYTES) {

@@ -7,7 +7,10 @@ import java.util.zip.CRC32C;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
 
-/** Distances between ids (BEP 5), and ids that follow from an address, so that nobody can choose a place in the DHT (BEP 42). */
+/**
+ * Distances between ids (BEP 5), and ids that follow from an address, so that no node can choose its place in the DHT
+ * (BEP 42).
+ */
 final class NodeIds {
     static final int BITS = 160;
 

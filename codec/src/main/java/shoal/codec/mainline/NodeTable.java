@@ -87,7 +87,7 @@ final class NodeTable {
         }
     }
 
-    /** The last nodes stay, so that the way back is known after this machine was offline. */
+    /** The last nodes stay, so that the node can rejoin after this machine was offline. */
     void failed(PeerAddress address) {
         Entry known = byMachine.get(DhtContact.machine(address));
         if (known != null
@@ -142,7 +142,10 @@ final class NodeTable {
         return true;
     }
 
-    /** Who gives way in a full bucket: a node that has failed, or one with a chosen id to one whose id fits its address. */
+    /**
+     * Chooses the entry to evict from a full bucket: a failed node, or one with an arbitrary id if the newcomer's id
+     * fits its address.
+     */
     private static @Nullable Entry weaker(List<Entry> bucket, DhtContact newcomer) {
         boolean secure = newcomer.isSecure();
         return bucket.stream()

@@ -48,7 +48,7 @@ final class PeerStore {
                 .map(Map.Entry::getKey);
     }
 
-    /** A random choice of the asker's address family. Addresses of a local network are told only there. */
+    /** Returns random peers of the requester's address family. Addresses of a local network are sent only within it. */
     List<PeerAddress> get(Hash160 infoHash, PeerAddress asker, long nowNanos, RandomGenerator random) {
         var live = new ArrayList<>(live(infoHash, nowNanos)
                 .filter(peer -> peer.isV6() == asker.isV6() && MainlineNode.mayPass(asker, peer))

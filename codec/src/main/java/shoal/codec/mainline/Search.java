@@ -11,8 +11,9 @@ import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
 
 /**
- * One iterative lookup. It goes on until the K closest nodes have answered, and also the K closest whose ids fit their addresses. So
- * nodes that have placed themselves around a target cannot hide it, and old clients without such ids are still used.
+ * One iterative lookup. It continues until the K closest nodes have answered, and also the K closest whose ids fit
+ * their addresses. So nodes that have placed themselves around a target cannot hide it, and old clients without such
+ * ids are still used.
  */
 final class Search {
     /** About half of the nodes that the public DHT names do not answer. */
@@ -68,7 +69,7 @@ final class Search {
         }
     }
 
-    /** Whom to ask now. Each must be followed by {@link #answered} or {@link #failed}. */
+    /** Returns the nodes to query now. Each must be followed by {@link #answered} or {@link #failed}. */
     List<PeerAddress> next() {
         var asked = new ArrayList<PeerAddress>();
         routers.stream().filter(pending::add).forEach(asked::add);
@@ -102,7 +103,7 @@ final class Search {
         return closest;
     }
 
-    /** The node is placed by the id that it says itself, whatever others have claimed for it. */
+    /** The node is placed by the id that it reports itself, whatever others have claimed for it. */
     void answered(DhtContact contact, String token) {
         failed(contact.address());
         answers++;
@@ -132,7 +133,7 @@ final class Search {
                 .toList();
     }
 
-    /** Ask after {@link #next}. */
+    /** Returns whether the search is over. Call it after {@link #next}. */
     boolean isDone() {
         return pending.isEmpty();
     }

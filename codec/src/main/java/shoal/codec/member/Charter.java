@@ -12,7 +12,7 @@ import shoal.codec.wire.Frame;
  * What the owner's {@code shoal up} says about the swarm.
  *
  * @param cluster the {@code cluster.name} of all its roles
- * @param isPrivate whether text and token ids stay on the owner's machine, so that nobody stands by for it
+ * @param isPrivate whether text and token ids stay on the owner's machine, so that it has no standby
  * @param addresses of the owner's rendezvous
  * @param relays that the owner named
  * @param models the names of the models' files

@@ -8,8 +8,8 @@ import shoal.codec.base.Varint;
 import shoal.codec.wire.Right;
 
 /**
- * A right that the owner has signed for whoever knows a ticket. Times are seconds since 1970 on the owner's clock, and only that
- * clock judges them.
+ * A right that the owner has signed for any holder of a ticket. Times are seconds since 1970 on the owner's clock, and
+ * only that clock judges them.
  *
  * @param ticket SHA-256 of the secret in the {@link InvitationCode}
  * @param uses how many machines may join by it

@@ -19,7 +19,7 @@ public record Ledger(List<Entry> entries) {
 
     static final int MAX_ENTRIES = 1024;
 
-    /** An expired invitation is kept so long, in order to tell its holder that it is old rather than unknown. */
+    /** An expired invitation is kept this long, in order to tell its holder that it is old rather than unknown. */
     private static final long KEPT_SECONDS = Duration.ofDays(30).toSeconds();
 
     /** A clock may be corrected by so much without doubt about an invitation's age. */
@@ -27,7 +27,10 @@ public record Ledger(List<Entry> entries) {
 
     private static final String REMEDY = " Ask the swarm's owner for another: shoal invite";
 
-    /** @param withdrawn since a machine that joined by it was removed, and could else come back under a new key */
+    /**
+     * @param withdrawn true once a machine that joined by it was removed, since it could otherwise return under a new
+     *     key
+     */
     public record Entry(Signed signed, Invitation invitation, List<NodeId> usedBy, boolean withdrawn) {
         public Entry {
             usedBy = List.copyOf(usedBy);
@@ -56,7 +59,7 @@ public record Ledger(List<Entry> entries) {
     /**
      * A member that asks again, as after a lost answer, keeps its membership and costs no use.
      *
-     * @param machine the proven key of who asks
+     * @param machine the applicant's proven key
      * @param serial for a new membership
      * @throws NotAdmittedException with cause and remedy
      */

@@ -16,7 +16,7 @@ import shoal.codec.wire.Right;
  * @param id the machine's key, which is that of its node
  * @param canStandBy whether it has room for the whole model, and its user allows that
  * @param reachable whether it believes that strangers can reach it, so that it is of use as a relay
- * @param addresses of its node when it last told them
+ * @param addresses of its node as last reported
  */
 public record Member(
         long serial,
@@ -28,7 +28,7 @@ public record Member(
         List<Endpoint> addresses) {
     public static final int MAX_NAME_BYTES = Frame.Redeem.MAX_NAME_BYTES;
 
-    /** A name has so many code points at most, which leaves room for a number behind it. */
+    /** A name has at most this many code points, which leaves room for a numeric suffix. */
     private static final int MAX_NAME_LENGTH = 30;
 
     public Member {
@@ -36,7 +36,7 @@ public record Member(
         addresses = Fields.bounded(addresses);
     }
 
-    /** Makes a name of what somebody typed: short, and without characters that would steer a terminal. */
+    /** Turns typed text into a name: short, and without terminal control characters. */
     public static String nameOf(String typed) {
         String visible = typed.replaceAll("[\\p{C}\\p{Z}]+", " ").strip();
         int length = Math.min(MAX_NAME_LENGTH, visible.codePointCount(0, visible.length()));

@@ -1,4 +1,6 @@
-/** Who belongs to a swarm: invitation codes, signed memberships, and the owner's roster. docs/JOINING.md has the formats. */
+/**
+ * A swarm's membership: invitation codes, signed memberships, and the owner's roster. docs/JOINING.md has the formats.
+ */
 @NullMarked
 package shoal.codec.member;
 

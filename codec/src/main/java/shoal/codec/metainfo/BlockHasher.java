@@ -6,7 +6,7 @@ import java.security.MessageDigest;
 import java.util.List;
 import shoal.codec.base.Hash256;
 
-/** SHA-256 of many blocks: the leaves of {@link MerkleTree} (BEP 52). Safe for use by several threads at once. */
+/** SHA-256 of many blocks: the leaves of {@link MerkleTree} (BEP 52). Implementations are thread-safe. */
 public interface BlockHasher {
     /**
      * Hashes what remains in data, in blocks of {@link Pieces#BLOCK_SIZE}, of which the last may be shorter: 32 bytes a block go
@@ -18,8 +18,8 @@ public interface BlockHasher {
     int hash(ByteBuffer data, byte[] hashes, int offset);
 
     /**
-     * The same for several runs of blocks, one behind the other in hashes: of each run, the last block may be shorter. Hashers
-     * that work on many blocks at once are fastest with 64 of them, wherever they lie.
+     * Hashes several runs of blocks into consecutive places of hashes. The last block of each run may be shorter.
+     * Hashers that work on many blocks at once are fastest with 64 of them, wherever they lie.
      */
     default int hash(List<ByteBuffer> runs, byte[] hashes, int offset) {
         int count = 0;

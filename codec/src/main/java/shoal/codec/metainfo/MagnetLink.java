@@ -13,10 +13,11 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 
 /**
- * {@code magnet:?xt=urn:btmh:1220…&dn=name&x.pe=host:port} (BEP 9, and BEP 52 for btmh: a multihash, 12 20 for SHA-256).
+ * {@code magnet:?xt=urn:btmh:1220…&dn=name&x.pe=host:port} (BEP 9, and BEP 52 for btmh: a multihash, 12 20 for
+ * SHA-256).
  *
  * @param name a label, which need not be the file's name or a valid one; null if the link has none
- * @param peers who has it, as the link says; at most {@link #MAX_PEERS}
+ * @param peers the peers that the link names; at most {@link #MAX_PEERS}
  */
 public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint> peers) {
     public static final int MAX_CHARACTERS = 8_192;

@@ -8,8 +8,9 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 
 /**
- * The hash tree of one file (BEP 52, "pieces root"): leaves are SHA-256 of 16 KiB blocks, missing ones are 32 zero bytes, and two
- * nodes hash to their parent. Takes the leaves in order in one pass and keeps those of one piece, and a hash per finished piece.
+ * The hash tree of one file (BEP 52, "pieces root"): leaves are SHA-256 of 16 KiB blocks, missing ones are 32 zero
+ * bytes, and two nodes hash to their parent. It takes the leaves in order, and keeps only the current piece's leaves
+ * and one hash per finished piece.
  */
 public final class MerkleTree {
     private static final int SIZE = Hash256.SIZE_BYTES;
@@ -27,7 +28,11 @@ public final class MerkleTree {
         layer = new byte[SIZE * pieces.count()];
     }
 
-    /** What the tree comes to. @param pieceLayer 32 bytes a piece, empty for a file of one piece; not a copy, read only */
+    /**
+     * The finished tree.
+     *
+     * @param pieceLayer 32 bytes per piece, empty for a file of one piece; not a copy, read only
+     */
     public record Result(Pieces pieces, Hash256 piecesRoot, byte[] pieceLayer) {}
 
     /** Takes the next count leaves, 32 bytes each, from offset on. @throws IllegalArgumentException if the file has fewer */
@@ -56,7 +61,7 @@ public final class MerkleTree {
     /**
      * Hashes the next bytes of the file and takes their leaves; data's position goes to its limit.
      *
-     * @param data whole blocks, but for the end of the file
+     * @param data whole blocks, except at the end of the file
      */
     public void add(ByteBuffer data, BlockHasher hasher) {
         long expected = Math.min(data.remaining(), pieces.length() - SIZE_OF_BLOCK * blocksSoFar());
@@ -96,7 +101,11 @@ public final class MerkleTree {
         return rootOfLayer(pieces, layer, BlockHasher.plain());
     }
 
-    /** The same. @param hasher computes a level at a time */
+    /**
+     * As {@link #rootOfLayer(Pieces, byte[])}.
+     *
+     * @param hasher computes one level at a time
+     */
     public static Hash256 rootOfLayer(Pieces pieces, byte[] layer, BlockHasher hasher) {
         if (!pieces.hasLayer()) {
             throw new IllegalArgumentException("a file of one piece has no layer");
@@ -149,10 +158,10 @@ public final class MerkleTree {
     }
 
     /**
-     * What the leaves of several whole pieces hash to, computed side by side.
+     * Computes the hashes of several whole pieces together.
      *
-     * @param leaves 32 bytes for each block of each piece, piece behind piece, each of {@link Pieces#blocksPerPiece}; overwritten: the
-     *     result are the first 32 bytes for each piece
+     * @param leaves 32 bytes for each of {@link Pieces#blocksPerPiece} blocks, piece after piece. The results overwrite
+     *     its start, 32 bytes per piece
      */
     public static void reducePieces(Pieces pieces, byte[] leaves, int pieceCount, BlockHasher hasher) {
         for (int width = pieces.blocksPerPiece() / 2; width >= 1; width /= 2) {

@@ -15,7 +15,10 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
         positions = Map.copyOf(positions);
     }
 
-    /** Positions of a session that are better taken up than computed once more, in whole pages: all, or none where that takes longer. */
+    /**
+     * Returns how many of a session's positions to restore from the replica, in whole pages: all of them, or none if
+     * recomputing is faster.
+     */
     int worthTaking(long session, CostModel cost) {
         int held = positions.getOrDefault(session, 0) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;
         boolean slower = cost.isKnown() && nanosPerPosition > 1000 * cost.perTokenMicros();

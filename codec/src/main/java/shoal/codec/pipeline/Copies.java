@@ -16,7 +16,7 @@ final class Copies {
     /** Neighbouring parts of one node. */
     private final List<List<Integer>> groups = new ArrayList<>();
 
-    /** @param placed for each part the node that computes it; copies are added behind it */
+    /** @param placed for each part the node that computes it; replicas are added after it */
     Copies(List<Long> partBytes, List<List<NodeId>> placed, Privacy privacy) {
         this.privacy = privacy;
         this.partBytes = partBytes;

@@ -7,8 +7,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sequences that wait to be let in. The user who has the fewest running comes next; among equals, who waited longest for a turn. What was
- * put back comes before all.
+ * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one
+ * that has waited longest. Preempted sequences go before all others.
  */
 final class FairQueue {
     private final ArrayDeque<Sequence> again = new ArrayDeque<>();
@@ -32,8 +32,9 @@ final class FairQueue {
         size++;
     }
 
-    /** Who comes next, or null. */
-    @Nullable Sequence peek() {
+    /** Returns the next sequence, or null. */
+    @Nullable
+    Sequence peek() {
         if (!again.isEmpty()) {
             return again.peekFirst();
         }
@@ -49,14 +50,14 @@ final class FairQueue {
         return best == null ? null : best.peekFirst();
     }
 
-    /** Takes out who comes next. */
+    /** Removes the next sequence from the queue. */
     void begin(Sequence sequence) {
         remove(sequence);
         String user = sequence.request.user();
         running.merge(user, 1, FairQueue::sum);
         ArrayDeque<Sequence> others = byUser.remove(user);
         if (others != null) {
-            byUser.put(user, others); // behind the users who have as many
+            byUser.put(user, others); // The user moves behind those with the same count.
         }
     }
 

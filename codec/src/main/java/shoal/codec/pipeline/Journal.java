@@ -258,9 +258,8 @@ public final class Journal {
             answer.forsaken |= answer.ended == null;
             if (answer.mixed && had < changed) {
                 over.add(
-                        answer.begun
-                                .id()); // This includes a finished answer, whose last tokens may not have been sent
-                                        // yet.
+                        answer.begun.id()); // This includes a finished answer, whose last tokens may not have been sent
+                // yet.
             }
         }
         return over;

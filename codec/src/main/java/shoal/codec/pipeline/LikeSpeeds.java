@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Speeds of nodes as they are planned with. Nodes that what was measured does not tell apart count as equally fast, so that noise neither
- * moves layers nor leaves a node out; one of which nothing is known counts as its kind, and else as the one in the middle.
+ * The node speeds that the planner uses. Nodes that the measurements cannot distinguish count as equally fast, so that
+ * noise neither moves layers nor drops a node. An unmeasured node counts like others of its kind, or else like the
+ * median node.
  */
 public final class LikeSpeeds {
     private LikeSpeeds() {}

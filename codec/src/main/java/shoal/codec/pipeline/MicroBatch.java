@@ -28,7 +28,7 @@ final class MicroBatch {
     /** What its decode steps were expected to take without the part; 0 if that was not known. */
     double stepMicros;
 
-    /** Whether no stage had anything else to do while it was under way. */
+    /** Whether no stage had anything else to do while it was in flight. */
     boolean alone;
 
     /** The slices as the stages see them. */
@@ -37,7 +37,7 @@ final class MicroBatch {
     /** Of the guesses that it holds, if it runs ahead. */
     int line;
 
-    /** Whether it is one slice of guesses behind others that are still on their way. */
+    /** Returns whether it is a slice of draft tokens that follows others still in flight. */
     boolean runsAhead() {
         return slices.getFirst().unverified() > 0;
     }

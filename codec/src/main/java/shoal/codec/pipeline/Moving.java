@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Whether layers that run should move. Moving costs time and traffic, and what was measured is never exact: a plan must be expected to
- * give clearly more, and, unless it only adds nodes, more even if those who compute now are as fast as they may be and those who are to
- * compute are as slow as they were seen.
+ * Decides whether running layers should move. A move costs time and traffic, and measurements are never exact, so the
+ * new plan must be clearly better. Unless it only adds nodes, it must also win with the current nodes at their best and
+ * the new ones as measured.
  */
 public final class Moving {
-    /** A plan's time must be below so much of that of what stands. */
+    /** A new plan's time must be below this share of the current one's. */
     static final double WORTH = 0.8;
 
     private Moving() {}
@@ -65,7 +65,7 @@ public final class Moving {
                                         > node.memoryBytes());
     }
 
-    /** @param now who computes; all of them candidates, or it is not worth asking */
+    /** @param now the current placement, all of whose nodes must be candidates */
     public static boolean isWorth(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
         Set<NodeId> present = computing(now);
         Set<NodeId> planned = computing(plan.placement());
@@ -85,7 +85,10 @@ public final class Moving {
                         < score(PlacementPlanner.predict(question.at(PlacementPlanner.Candidate::fastest), now));
     }
 
-    /** On fewer nodes there are fewer ways, but also less memory and fewer cores: only a node that is slower for sure is worth leaving out. */
+    /**
+     * Fewer nodes mean fewer hops, but also less memory and fewer cores. So only a node that is certainly slower is
+     * worth leaving out.
+     */
     private static boolean leavesOutOneNotSlower(
             PlacementPlanner.Question question, Set<NodeId> present, Set<NodeId> planned) {
         if (planned.size() >= present.size()) {

@@ -25,7 +25,7 @@ public final class Pace {
 
     private record Key(int stage, StageLoad.Shape shape) {}
 
-    /** What was measured of late, and before that; microseconds. */
+    /** The recent and the earlier measurements, in microseconds. */
     private static final class Measured {
         private final Deque<Long> late = new ArrayDeque<>();
         private final Deque<Long> early = new ArrayDeque<>();

@@ -32,7 +32,7 @@ final class PartSizing {
     private int lastTokens;
     private double credit;
 
-    /** The prompt goes on from another's cached prefix, at a depth that the other one has measured. */
+    /** The prompt continues from another's cached prefix, at a depth that the other one has measured. */
     void inherit(PartSizing parent) {
         cheapestTokenMicros = parent.cheapestTokenMicros;
         tokenMicros = parent.tokenMicros;

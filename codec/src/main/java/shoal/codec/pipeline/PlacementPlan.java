@@ -7,10 +7,12 @@ import shoal.codec.base.NodeId;
  * A placement, and what it is expected to give.
  *
  * @param runs what each node computes, in the order in which a token passes; a node may stand first and last
- * @param tokenNanos from a token to the next one of the same sequence: all runs and the ways between them, and to and from the
- *     coordinator
- * @param slowestNanos what the busiest node computes for one token: with many sequences under way, one token comes in each such time
- * @param sequences for how many sequences at once it was planned; {@link PlacementPlanner#MANY} if only the slowest node counts
+ * @param tokenNanos from a token to the next one of the same sequence: all runs and the links between them, and to and
+ *     from the coordinator
+ * @param slowestNanos what the busiest node computes for one token: with many sequences in flight, one token comes in
+ *     each such time
+ * @param sequences for how many sequences at once it was planned; {@link PlacementPlanner#MANY} if only the slowest
+ *     node counts
  * @param notes of each node that computes, or was left out: what the swarm would be with or without it
  * @param exact whether no other placement is better under these costs; else it is the best of those that were tried
  */

@@ -25,13 +25,14 @@ final class PrefixIndex {
         return holders.contains(sequence);
     }
 
-    /** Nobody can begin as a copy of it any more. */
+    /** Removes a sequence, so that no other can fork from it. */
     void forget(Sequence sequence) {
         holders.remove(sequence);
     }
 
     /** The longest common prefix in whole pages that leaves at least one token to compute. Among equals the latest sequence wins. */
-    @Nullable Match find(Sequence wanted, boolean atSnapshots) {
+    @Nullable
+    Match find(Sequence wanted, boolean atSnapshots) {
         Match best = null;
         for (Sequence holder : holders) {
             int positions = reusable(holder, wanted) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;

@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.wire.Frame;
 
-/** The log probabilities of a prompt's tokens, from the second on, as far as the last stage has told them. They outlive the stages. */
+/**
+ * The log probabilities of a prompt's tokens, from the second on, as far as the last stage has reported them. They
+ * outlive the stages.
+ */
 final class PromptScores {
     /** Tokens of a scored part. The last stage holds a row of logits for each: 1 MiB with a vocabulary of 262,144. */
     static final int MOST_PART = 32;

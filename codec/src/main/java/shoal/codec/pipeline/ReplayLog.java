@@ -6,8 +6,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 
 /**
- * The rows that a stage has sent, position by position, so that it can send them once more to a stage that takes over behind it. Bounded:
- * the sequence that was written longest ago goes first, whole. One thread at a time.
+ * The rows that a stage has sent, by position, so that it can replay them to a new successor after a failover. The log
+ * is bounded, and evicts the least recently written sequence as a whole. This class is not thread-safe.
  */
 public final class ReplayLog {
     private static final int BLOCK_ROWS = 16;
@@ -16,7 +16,7 @@ public final class ReplayLog {
     private final LinkedHashMap<Long, Rows> bySession = new LinkedHashMap<>(16, 0.75f, true);
     private long bytes;
 
-    /** Blocks of rows; those that others share are whole, and nobody writes there. */
+    /** Blocks of rows. Shared blocks are full, and are never written. */
     private static final class Rows {
         private final int rowBytes;
 

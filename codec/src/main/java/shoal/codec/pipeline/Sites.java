@@ -28,8 +28,8 @@ final class Sites {
     }
 
     /**
-     * Whether a route may go on to a node without entering a site twice. It may return to the coordinator's site, where each token
-     * ends anyway, and then stays there.
+     * Whether a route may continue to a node without entering a site twice. It may return to the coordinator's site,
+     * where each token ends anyway, and then stays there.
      *
      * @param used a bit for each node on the route so far, the last one included
      */

@@ -8,8 +8,9 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * Chooses the lengths at which one sequence keeps snapshots of the memory that cannot be cut (ADR 37), and remembers which exist. The
- * scheduler and the local generator both follow it. All lengths are multiples of a page, except those between drafted tokens.
+ * Chooses the lengths at which one sequence keeps snapshots of the state that cannot be truncated (ADR 37), and
+ * remembers which exist. The scheduler and the local generator both follow it. All lengths are multiples of a page,
+ * except those between drafted tokens.
  */
 public final class SnapshotPlan {
     /** A running sequence always has room for so many: its recovery point and the end of its prompt. */
@@ -24,7 +25,7 @@ public final class SnapshotPlan {
     /** Each drafted token takes a snapshot, so drafts are shorter than for other models. */
     public static final int MOST_DRAFTED = 4;
 
-    /** Only snapshots at multiples of this go to standby nodes, so that neighbouring stages copy the same ones. */
+    /** Only snapshots at multiples of this go to spares, so that neighbouring stages copy the same ones. */
     public static final int CHECKPOINT = 256;
 
     private static final int PAGE = PagePool.PAGE_POSITIONS;
@@ -96,7 +97,10 @@ public final class SnapshotPlan {
                 .toList();
     }
 
-    /** Several parts of a prompt are under way at once, but only one of their checkpoints is kept until it is confirmed. */
+    /**
+     * Several chunks of a prompt are in flight at once, but only one of their checkpoints is kept until it is
+     * confirmed.
+     */
     private int nextCheckpoint(int first, int confirmed) {
         int next = floor(confirmed, CHECKPOINT) + CHECKPOINT;
         while (next < first && !held.contains(next)) {

@@ -6,9 +6,9 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How fast a machine computes, from many short measurements spread over time. Whatever else the machine does makes a measurement slower
- * and never faster, so the fastest of late counts. How far the truth may lie above it follows from how many there are, and how much they
- * differ: {@link Estimate#mayReach}.
+ * Estimates a machine's speed from many short samples over time. Other load only ever makes a sample slower, so the
+ * fastest recent one counts. The number and spread of the samples bound how much higher the true speed may be:
+ * {@link Estimate#mayReach}.
  */
 public final class SpeedWindow {
     /** Measurements of this time are one slice, and the fastest of them stands for it. */
@@ -41,10 +41,10 @@ public final class SpeedWindow {
     private long began;
 
     /**
-     * What is known of a speed.
+     * An estimate of a speed.
      *
-     * @param bytesPerSecond the fastest of late
-     * @param mayReach as fast it may be in truth, at least {@code bytesPerSecond}
+     * @param bytesPerSecond the fastest recent sample
+     * @param mayReach the upper bound of the true speed, at least {@code bytesPerSecond}
      */
     public record Estimate(long bytesPerSecond, long mayReach) {
         public Estimate {
@@ -52,13 +52,13 @@ public final class SpeedWindow {
             requireRange("bytes per second that may be", mayReach, bytesPerSecond, Long.MAX_VALUE / 1_000);
         }
 
-        /** One that a machine tells of itself; more doubt than there can be is not believed. */
+        /** Returns an estimate that a machine reported, with its uncertainty capped at the possible maximum. */
         public static Estimate told(long bytesPerSecond, long mayReach) {
             return new Estimate(
                     bytesPerSecond, Math.min(mayReach, doubtful(bytesPerSecond).mayReach()));
         }
 
-        /** One that stands alone: nobody knows how busy the machine was. */
+        /** Returns the estimate for a single sample, taken under an unknown load. */
         public static Estimate doubtful(long bytesPerSecond) {
             return new Estimate(bytesPerSecond, Math.round(bytesPerSecond * FIRST_DOUBT));
         }
@@ -79,7 +79,7 @@ public final class SpeedWindow {
         }
     }
 
-    /** Slices that were measured of late. */
+    /** Returns the number of recent samples. */
     public int slices() {
         return count;
     }

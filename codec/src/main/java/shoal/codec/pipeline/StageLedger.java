@@ -12,11 +12,11 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
- * What one stage of a pipeline remembers of what it was given, so that nothing is computed twice, out of order, or for a pipeline that is
- * no more: the epoch, the numbers of micro-batches, and which positions of which sequence it holds. One thread at a time.
+ * One stage's record of its work: the epoch, the micro-batch numbers, and the positions that it holds of each sequence.
+ * It ensures that nothing is computed twice, out of order, or for an outdated pipeline. This class is not thread-safe.
  */
 public final class StageLedger {
-    /** How many numbers back a micro-batch that came twice is known. */
+    /** Duplicates are recognised this many micro-batch numbers back. */
     private static final int SEEN = 1024;
 
     private final long[] seen = new long[SEEN];
@@ -31,7 +31,11 @@ public final class StageLedger {
         private boolean restored;
     }
 
-    /** The stage belongs to this epoch from now on; what it holds stays. @return false if it belongs to it, or to a newer one, already */
+    /**
+     * Moves the stage to this epoch, keeping what it holds.
+     *
+     * @return false if it already belongs to this or a newer one
+     */
     public boolean join(Epoch newer) {
         if (epoch != null && newer.compareTo(epoch) <= 0) {
             return false;
@@ -44,7 +48,7 @@ public final class StageLedger {
         return asked.equals(epoch);
     }
 
-    /** Whether a micro-batch is of this epoch and was not taken before; from now on it was. */
+    /** Accepts a micro-batch, and returns whether it is of this epoch and not a duplicate. */
     public boolean take(BatchHead head) {
         long mark = 1L + Integer.toUnsignedLong(head.number());
         int at = Math.floorMod(head.number(), SEEN);
@@ -55,12 +59,12 @@ public final class StageLedger {
         return true;
     }
 
-    /** Sequences of the micro-batch that lack positions before it here. */
+    /** Returns the micro-batch's sequences for which earlier positions are missing here. */
     public List<Long> lacking(BatchHead head) {
         return lacking(head, (_, _) -> true);
     }
 
-    /** @param resumes whether the memory of a session can go on from a position that it has passed */
+    /** @param resumes whether the memory of a session can resume from a position that it has passed */
     public List<Long> lacking(BatchHead head, BiPredicate<Long, Integer> resumes) {
         List<Long> lacking = List.of();
         for (Slice slice : head.slices()) {
@@ -87,13 +91,13 @@ public final class StageLedger {
         return known == null ? 0 : known.length;
     }
 
-    /** Positions that nothing can replace any more but the whole sequence: it has gone on behind them. */
+    /** Returns the positions that are final, because the sequence has moved past them. */
     public int confirmed(long session) {
         Held known = held.get(session);
         return known == null ? 0 : known.confirmed;
     }
 
-    /** The stage holds so many first positions of a sequence, and has computed none of them. */
+    /** Records that the stage has restored this many first positions of a sequence from a replica. */
     public void takenUp(long session, int positions) {
         Held known = held.computeIfAbsent(session, _ -> new Held());
         known.length = positions;
@@ -107,7 +111,7 @@ public final class StageLedger {
         known.restored = true;
     }
 
-    /** What was computed of a sequence is of no use. */
+    /** Discards what was computed of a sequence. */
     public void forget(long session) {
         held.remove(session);
     }
@@ -116,7 +120,7 @@ public final class StageLedger {
         return held.size();
     }
 
-    /** The stage holds what the micro-batch has brought. */
+    /** Records that the stage holds the micro-batch's positions. */
     public void computed(BatchHead head) {
         for (Slice slice : head.slices()) {
             Held known = held.computeIfAbsent(slice.session(), _ -> new Held());
@@ -127,7 +131,7 @@ public final class StageLedger {
         }
     }
 
-    /** Sequences that may be dropped: they are held, and nothing newer has touched them. They are no longer held. */
+    /** Removes and returns the released sequences that no newer micro-batch has touched. */
     public List<Long> release(Frame.Release release) {
         var dropped = new ArrayList<Long>();
         for (long session : release.sessions()) {

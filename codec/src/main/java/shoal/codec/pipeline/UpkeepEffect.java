@@ -56,10 +56,14 @@ public sealed interface UpkeepEffect {
     /** Send a canary token along a way while no answer depends on it, and give up after this time. */
     record Try(Way way, Duration patience) implements UpkeepEffect {}
 
-    /** Send a canary token along a way, and the answers that wait right behind it. */
+    /** Send a canary along a route, with the waiting answers right behind it. */
     record TryWithAnswers(Way way) implements UpkeepEffect {}
 
-    /** All answers take this way from now on. @param planned who holds what once the spares are loaded */
+    /**
+     * All answers take this route from now on.
+     *
+     * @param planned the holdings once the spares are loaded
+     */
     record Use(Way way, Standing planned) implements UpkeepEffect {}
 
     /** The answers on this way wait for the next one. */
@@ -74,7 +78,7 @@ public sealed interface UpkeepEffect {
     /** A node that wants to leave or to rest may do so. */
     record Relieve(NodeId node) implements UpkeepEffect {}
 
-    /** Tell requests that no take-over is under way, or with an empty reason that this is over. */
+    /** Notify requests that no failover is in progress. An empty reason ends that state. */
     record Waiting(String reason) implements UpkeepEffect {}
 
     /** A line for the log. */

@@ -1,4 +1,4 @@
-/** Who computes which layers, and a session's life. Knows no tensor values and no text. */
+/** Layer placement, failover and scheduling. The package sees no tensor values and no text. */
 @NullMarked
 package shoal.codec.pipeline;
 

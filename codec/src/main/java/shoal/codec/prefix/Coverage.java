@@ -7,7 +7,7 @@ import shoal.codec.base.LayerRange;
 /**
  * What one file has of a prompt.
  *
- * @param snapshots the only lengths from which these layers can go on; empty if they can from the end of any page
+ * @param snapshots the only lengths from which these layers can resume; empty if they can from the end of any page
  */
 public record Coverage(LayerRange layers, int positions, List<Integer> snapshots) {
     public Coverage {

@@ -37,7 +37,7 @@ public sealed interface PrefixMessage {
     /** One sequence in one stage of the sender's pipeline. */
     record Place(long pipeline, int stage, long session) {}
 
-    /** A file that a node hands out for a while to whoever knows its pieces root. */
+    /** A file that a node serves for a while to any peer that knows its pieces root. */
     record Loan(NodeId lender, Hash256 piecesRoot, long size, List<Endpoint> addresses) {
         /** The same loan under the id that its lender has proven. */
         public Loan from(NodeId proven) {
@@ -45,7 +45,7 @@ public sealed interface PrefixMessage {
         }
     }
 
-    /** Is answered by {@link Found}. */
+    /** A lookup, which is answered by {@link Found}. */
     record Find(Subject subject) implements PrefixMessage {}
 
     record Found(String cache, List<Coverage> coverages) implements PrefixMessage {}

@@ -6,7 +6,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
-/** The ten bytes by which a datagram names a process. They only route; TLS proves who answers. */
+/** The ten bytes by which a datagram names a process. They only route; TLS authenticates the peer. */
 public record Mark(long high, short low) {
     public static final int SIZE_BYTES = 10;
 

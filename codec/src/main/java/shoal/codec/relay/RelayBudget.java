@@ -10,7 +10,10 @@ import shoal.codec.base.NodeId;
  * control answers as it does on a full line.
  */
 public final class RelayBudget {
-    /** Acknowledgements, beats and probes are smaller. They have a reserve, so that a bulk transfer does not cut a machine off. */
+    /**
+     * Acknowledgements, heartbeats and probes are smaller. They have a reserve, so that a bulk transfer does not cut a
+     * machine off.
+     */
     private static final int SMALL_BYTES = 256;
 
     private static final double RESERVE_BYTES = 16 * 1024;

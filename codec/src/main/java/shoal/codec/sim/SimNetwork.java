@@ -8,7 +8,8 @@ import java.util.function.BiConsumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Carries opaque messages between nodes, with the simulation's {@link Faults}, and partitions. Who lies is the node's own affair.
+ * Carries opaque messages between nodes, with the simulation's {@link Faults}, and partitions. Malicious behaviour is
+ * up to the nodes.
  *
  * @param <A> address, with equals and hashCode
  * @param <M> message
@@ -37,7 +38,7 @@ public final class SimNetwork<A, M> {
         nodes.put(address, handler);
     }
 
-    /** What is under way to the address is lost. */
+    /** Removes a node. Messages in flight to it are lost. */
     public void leave(A address) {
         nodes.remove(address);
     }
@@ -61,7 +62,7 @@ public final class SimNetwork<A, M> {
         island.clear();
     }
 
-    /** Like a datagram: may be lost, may be overtaken. */
+    /** Sends like a datagram, which may be lost or overtaken. */
     public void send(A from, A to, M message, long sizeBytes) {
         sent++;
         sentBytes += sizeBytes;
@@ -73,7 +74,10 @@ public final class SimNetwork<A, M> {
         deliverAt(leaves + delayNanos(), from, to, message);
     }
 
-    /** Like a QUIC stream: in order on each link; a loss costs a round trip instead. Lost only with its receiver or by partition. */
+    /**
+     * Sends like a QUIC stream: in order on each link, where a loss costs a round trip. A message is lost only with its
+     * receiver or by a partition.
+     */
     public void sendInOrder(A from, A to, M message, long sizeBytes) {
         sent++;
         sentBytes += sizeBytes;

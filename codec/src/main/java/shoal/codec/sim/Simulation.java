@@ -8,8 +8,8 @@ import java.util.random.RandomGenerator;
 import shoal.codec.base.Machine;
 
 /**
- * A queue of events in virtual time: what is due first happens first, what is due together happens in the order it was
- * planned. The same seed gives the same run. One thread.
+ * An event queue in virtual time. Events run in the order of their time, and then of their scheduling. The same seed
+ * gives the same run. This class is not thread-safe.
  */
 public final class Simulation {
     private static final long MAX_EVENTS_AT_ONE_INSTANT = 10_000_000;
@@ -76,7 +76,7 @@ public final class Simulation {
         return seeds.random(purpose, index);
     }
 
-    /** Plans an action; a time that has passed means now, behind what is already planned for now. */
+    /** Schedules an action. A time in the past means now, after the actions that are already due. */
     public void at(long nanos, Runnable action) {
         events.add(new Event(Math.max(nanos, clock.nowNanos()), nextOrder++, action));
     }
@@ -85,7 +85,7 @@ public final class Simulation {
         at(clock.nowNanos() + delay.toNanos(), action);
     }
 
-    /** Lets a machine live in this world; tick is what it gets when its deadline has come. */
+    /** Runs a machine in this simulation. It receives tick when its deadline has come. */
     public <I, O> SimMachine<I, O> drive(Machine<I, O> machine, I tick, Consumer<? super O> effects) {
         return new SimMachine<>(this, machine, tick, effects);
     }

@@ -5,8 +5,8 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * How many sources have each piece, and for each such number the set of its pieces, so that the rarest of any set are found 64 at a time.
- * A change takes constant time. Whoever has everything is one number for all pieces.
+ * How many sources have each piece, and for each such number the set of its pieces, so that the rarest of any set are
+ * found 64 at a time. A change takes constant time. Sources that have everything share one counter for all pieces.
  */
 public final class Availability {
     private final int[] counts;
@@ -83,7 +83,7 @@ public final class Availability {
             if (wholes == 0) {
                 throw new IllegalStateException("piece " + piece + " is given back more often than it was had");
             }
-            wholes--; // one of those who had everything is counted piece by piece from now on
+            wholes--; // One complete source is counted piece by piece from now on.
             for (int p = 0; p < counts.length; p++) {
                 raise(p);
             }

@@ -4,8 +4,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Who did wrong, and until when it is not dealt with: 1 minute the first time, then twice as long each time, up to about an hour. Where
- * there are many, the one that did wrong longest ago is forgotten.
+ * Tracks banned peers. A ban lasts 1 minute the first time, and doubles each time, up to about an hour. When there are
+ * too many entries, the one with the oldest offence is forgotten.
  */
 public final class Bans<K> {
     private static final long FIRST_NANOS = 60_000_000_000L;

@@ -10,34 +10,34 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Super-seeding: what a seeder of a whole file has given to whom, so that nodes that are all cold get different pieces from it and
- * the rest from each other. A piece that somebody was given is *placed* there; for a while others are sent elsewhere for it: a
- * short while in any case, a longer one as long as there are pieces that nobody was given. Who leaves takes its pieces along,
- * and they may be given again.
+ * Tracks which peer got the first copy of each piece from a seeder, so that empty nodes get different pieces from it
+ * and the rest from each other. A piece that a peer was given is <em>placed</em> there, and other requests for it are
+ * redirected for a while: briefly in any case, and longer while some pieces have not been given out. When a peer
+ * leaves, its pieces may be given out again.
  *
- * <p>The seeder tells everybody what is placed with others, so that hardly anybody asks in vain. After BitTorrent's BEP 16,
- * which hides pieces instead; here nothing is hidden, so a lone downloader is never slowed.
+ * <p>The seeder announces all placements, so few requests are made in vain. The goal is that of super-seeding (BEP 16),
+ * but no piece is hidden, so a lone downloader is never slowed.
  */
 public final class FirstCopies {
-    /** How long a piece that has been sent is not given again, at least: time to verify it and to tell the others. */
+    /** The least time for which a sent piece is withheld, so that its holder can verify and announce it. */
     static final long PATIENCE_NANOS = 2_000_000_000L;
-    /** The same while there are pieces that nobody was given. */
+    /** That time while some pieces have not been given out. */
     static final long FIRST_COPY_PATIENCE_NANOS = 10_000_000_000L;
 
-    /** The same for a piece that others say they have, at least: they hand it on, however slowly at first. */
+    /** The least time for a piece that other peers report having, since they will pass it on. */
     static final long SPREAD_PATIENCE_NANOS = 15_000_000_000L;
 
     /** And at most. */
     static final long LONGEST_PATIENCE_NANOS = 60_000_000_000L;
 
-    /** So many times as long as usual may a holder take: on a busy machine all of them are slow. */
+    /** A holder may take this many times its usual delay, since all are slow on a busy machine. */
     private static final int SLOWER = 8;
 
-    /** So many times as long as usual may it take until a second one has the piece. */
+    /** A piece may take this many times as long as usual to reach a second peer. */
     private static final int SPREADS_SLOWER = 4;
 
     private static final long NOBODY = -1;
-    private static final long OTHERS = -2; // who had it first is gone, and has handed it on
+    private static final long OTHERS = -2; // The first holder has left, after passing the piece on.
 
     /** Neighbouring pieces. */
     public record Range(int firstPiece, int pieceCount) {}
@@ -47,8 +47,8 @@ public final class FirstCopies {
     private final long[] sentNanos; // Long.MAX_VALUE: not yet
     private final BitSet unplaced = new BitSet();
     private final Map<PeerKey, BitSet> known = new HashMap<>();
-    private final int[] copies; // with those who are here, as far as they told
-    private long takenNanos; // from sending a piece to its holder's word that it is there, lately
+    private final int[] copies; // The copies that connected peers have reported.
+    private long takenNanos; // The recent time from sending a piece to its holder's announcement.
     private long spreadNanos; // and to a second one's
 
     public FirstCopies(int pieceCount) {
@@ -61,7 +61,7 @@ public final class FirstCopies {
         unplaced.set(0, pieceCount);
     }
 
-    /** Whether these pieces may be given to this requester now; else it is to ask elsewhere. */
+    /** Returns whether this requester may have these pieces now. Otherwise it is redirected. */
     public boolean mayGive(PeerKey to, int firstPiece, int count, long nowNanos) {
         check(firstPiece, count);
         for (int piece = firstPiece; piece < firstPiece + count; piece++) {
@@ -78,7 +78,7 @@ public final class FirstCopies {
         return true;
     }
 
-    /** These pieces will be sent to somebody whom others can ask for them. */
+    /** Records that these pieces will be sent to a peer that others can reach. */
     public void give(PeerKey to, int firstPiece, int count) {
         check(firstPiece, count);
         Arrays.fill(holder, firstPiece, firstPiece + count, to.value());
@@ -96,7 +96,7 @@ public final class FirstCopies {
         }
     }
 
-    /** Somebody whom others can ask says that it has these pieces now. */
+    /** Records that a reachable peer has announced these pieces. */
     public void has(PeerKey who, int firstPiece, int count, long nowNanos) {
         check(firstPiece, count);
         BitSet its = known.computeIfAbsent(who, _ -> new BitSet());
@@ -125,7 +125,7 @@ public final class FirstCopies {
         }
     }
 
-    /** Nobody can ask it any more for what it was given. */
+    /** Records that a peer has left, so that its pieces may be given out again. */
     public void left(PeerKey who) {
         BitSet its = known.remove(who);
         if (its != null) {
@@ -144,7 +144,7 @@ public final class FirstCopies {
         }
     }
 
-    /** What is placed with others, for somebody who comes. */
+    /** Returns the placements with other peers, for a peer that joins. */
     public List<Range> placedWithOthers(PeerKey than) {
         var ranges = new ArrayList<Range>();
         int piece = 0;

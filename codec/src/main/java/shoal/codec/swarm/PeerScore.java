@@ -3,25 +3,28 @@ package shoal.codec.swarm;
 import java.util.Arrays;
 
 /**
- * What a download knows of one source: how fast, how far, how reliable. From it come the window (how many bytes may be
- * asked for ahead) and the back-off. Bytes and nanoseconds.
+ * A download's measurements of one source: rate, delay and failures. They determine its request window and its backoff.
+ * The units are bytes and nanoseconds.
  */
 public final class PeerScore {
     /** Below this a delay is the machines' own scheduling, and the window has to cover it anyway. */
     static final long MIN_DELAY_NANOS = 10_000_000L;
 
-    /** On the same machine or the same wire. */
+    /** A source within this delay is on the same machine or network. */
     private static final long NEAR_NANOS = 2_000_000L;
 
     /**
-     * So long a busy machine may take to answer that is near: who asks for less ahead gets less for it, and asks for still less. Up to
-     * so many bytes.
+     * A nearby but busy machine may take this long to answer. The window covers that time, up to a byte limit, or a
+     * small window would lower the rate and shrink further.
      */
     private static final long BUSY_NANOS = 50_000_000L;
 
     private static final long BUSY_BYTES = 6 << 20;
 
-    /** One is under way, one fills the routers' queues, one waits for what was lost, and one lets the rate grow. */
+    /**
+     * The window in bandwidth-delay products: one in flight, one in the routers' queues, one for retransmissions, and
+     * one for growth.
+     */
     private static final int PATHS_AHEAD = 4;
 
     private static final int ROUNDS = 8;
@@ -34,7 +37,7 @@ public final class PeerScore {
     private long roundStartNanos;
     private long roundBytes;
 
-    private double recentBytes; // forgets with time, see RATE_MEMORY_NANOS
+    private double recentBytes; // This decays over time; see RATE_MEMORY_NANOS.
     private long recentNanos;
     private long firstByteNanos = Long.MIN_VALUE;
     private long delayNanos = Long.MAX_VALUE;
@@ -44,18 +47,18 @@ public final class PeerScore {
     private int failures;
     private long backoffUntilNanos = Long.MIN_VALUE;
 
-    /** A request was sent while none was under way: the measured round begins anew, idle time is not slowness. */
+    /** Starts a new measurement when a request follows an idle time, which must not count as slowness. */
     void busy(long nowNanos) {
         roundStartNanos = nowNanos;
         roundBytes = 0;
     }
 
-    /** How fast it was counts no longer, and its window is that of somebody new. */
+    /** Discards the measured rate, and resets the window to that of a new source. */
     void measureAnew() {
         Arrays.fill(rounds, 0);
     }
 
-    /** Bytes came that had been asked for. */
+    /** Records the arrival of requested bytes. */
     void received(long count, long nowNanos) {
         if (firstByteNanos == Long.MIN_VALUE) {
             firstByteNanos = nowNanos;
@@ -75,7 +78,7 @@ public final class PeerScore {
         }
     }
 
-    /** So long nothing had come while something was owed: how long its gaps usually are. */
+    /** Records a gap during which the source owed data and sent none. */
     void gap(long nanos) {
         if (gapNanos == 0) {
             gapNanos = nanos;
@@ -86,23 +89,25 @@ public final class PeerScore {
         gapNanos += (nanos - gapNanos) / 8;
     }
 
-    /** A gap that is longer than nearly all that it had; 0 while none was seen (as TCP's timeout, RFC 6298). */
+    /** Returns a bound on nearly all gaps, computed like TCP's timeout (RFC 6298), or 0 if none was seen. */
     double longGapNanos() {
         return gapNanos + 4 * gapDeviationNanos;
     }
 
-    /** The time from a request to its first block, whatever lay before it in the queue: the least seen is the path's. */
+    /**
+     * Records the time from a request to its first block. That includes queueing, so the minimum is the path's delay.
+     */
     void answeredAfter(long nanos) {
         delayNanos = Math.min(delayNanos, Math.max(0, nanos));
     }
 
-    /** Nothing came in time, or it refused. Asked again after a pause that doubles each time: 1 s to 64 s. */
+    /** Records a timeout or refusal. The backoff doubles each time, from 1 s to 64 s. */
     void failed(long nowNanos) {
         backoffUntilNanos = nowNanos + (FIRST_BACKOFF_NANOS << Math.min(failures, MAX_DOUBLINGS));
         failures++;
     }
 
-    /** Failures since something came. */
+    /** Returns the number of failures since data last arrived. */
     public int failures() {
         return failures;
     }
@@ -129,7 +134,7 @@ public final class PeerScore {
         return delayNanos == Long.MAX_VALUE ? 0 : delayNanos;
     }
 
-    /** Bytes per second lately; sinks when nothing comes. 0 if nothing ever came. */
+    /** Returns the recent bytes per second, which decays while nothing arrives, or 0 if nothing ever did. */
     public double rate(long nowNanos) {
         if (!measured()) {
             return 0;
@@ -140,10 +145,10 @@ public final class PeerScore {
     }
 
     /**
-     * Bytes to have asked for: four times what the path holds at the best rate of the last rounds, so that no source waits for a request,
-     * and a rate held down by the window grows; of a near source at least what covers a busy machine. At least half of first, and all
-     * of it while nothing is measured. More would lie in the source's queue, and be asked of it by others too. After a
-     * failure only one piece.
+     * Returns the request window in bytes: four times the bandwidth-delay product at the best recent rate, so that the
+     * source never waits and a window-limited rate can grow. A larger window would only queue at the source. For a
+     * nearby source it covers at least a busy machine's delay. It is at least half of first, all of first before any
+     * measurement, and one piece after a failure.
      */
     public long window(long first, long max, long piece) {
         if (failures > 0) {

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Chooses what to ask a source for next: ranges that somebody waits for first, in their order; else the rarest piece, and
- * its neighbours with it, since one long request is cheaper than many short ones. Where all are equally rare each download
- * begins at a place of its own, so that cold nodes fetch different parts and can trade them.
+ * Chooses the next pieces to request from a source. Prioritised ranges go first, in order. Otherwise it takes the
+ * rarest piece with its neighbours, since one long request is cheaper than many short ones. Among equally rare pieces
+ * each download starts at a random place, so that empty nodes fetch different parts and can trade them.
  */
 public final class PiecePicker {
     private static final int MAX_RANGES = 64;
@@ -33,7 +33,7 @@ public final class PiecePicker {
         open.or(wanted.toBitSet());
     }
 
-    /** How many sources of the class that trades (not the origin) have what. */
+    /** Returns how many peers, not counting origins, have each piece. */
     public Availability availability() {
         return availability;
     }
@@ -46,7 +46,7 @@ public final class PiecePicker {
         }
     }
 
-    /** The piece is wanted and nobody is asked for it. */
+    /** Marks a piece as wanted and not requested. */
     public void open(int piece) {
         open.set(piece);
     }
@@ -66,11 +66,11 @@ public final class PiecePicker {
     }
 
     /**
-     * Open pieces that a source can give.
+     * Picks a run of open pieces that a source can give.
      *
-     * @param has what it has
-     * @param not what it must not be asked for
-     * @param near the piece behind the source's last run: goes on there among equals; -1 for none
+     * @param has the source's pieces
+     * @param not the pieces that it must not be asked for
+     * @param near the piece after the source's last run, which is preferred among equals; -1 for none
      * @param maxPieces at least 1
      */
     public Run pick(BitSet has, BitSet not, int near, int maxPieces) {
@@ -95,7 +95,10 @@ public final class PiecePicker {
         return extend(start, pieceCount, has, not, maxPieces);
     }
 
-    /** A random one of the rarest pieces, or -1: two who follow the same order would ask for the same pieces. */
+    /**
+     * Returns a random one of the rarest pieces, or -1. With a fixed order, two downloaders would request the same
+     * pieces.
+     */
     private int rarest(BitSet has, BitSet not) {
         BitSet able = (BitSet) open.clone();
         able.and(has);

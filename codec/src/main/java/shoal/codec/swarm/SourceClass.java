@@ -4,7 +4,7 @@ package shoal.codec.swarm;
 public enum SourceClass {
     /** Another node of the swarm. */
     PEER,
-    /** The rendezvous, or whoever has the first copy: spared where peers can do it. */
+    /** The rendezvous, or another source of first copies. It is spared where peers can serve instead. */
     ORIGIN,
     /** A plain web server: the last resort. */
     WEB

@@ -1,4 +1,4 @@
-/** Which block from whom, and to whom: decisions of a swarm, without bytes, hashes, disk or sockets. */
+/** Piece selection and upload scheduling, without bytes, hashes, disk or sockets. */
 @NullMarked
 package shoal.codec.swarm;
 

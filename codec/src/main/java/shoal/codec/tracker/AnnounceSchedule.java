@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 
 /**
- * When one torrent is announced to one tracker, and with which event. An event is repeated until the tracker has taken it. The first
- * tick begins, and each {@link Send} must be followed by {@link Accepted} or {@link Failed}.
+ * When one torrent is announced to one tracker, and with which event. An event is repeated until the tracker has taken
+ * it. The first tick starts it, and each {@link Send} must be followed by {@link Accepted} or {@link Failed}.
  */
 public final class AnnounceSchedule implements Machine<AnnounceSchedule.Input, AnnounceSchedule.Effect> {
     private static final long SECOND = 1_000_000_000L;

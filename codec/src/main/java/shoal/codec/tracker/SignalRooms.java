@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public final class SignalRooms<S> {
     public static final int MAX_PEERS_TOLD = 50;
 
-    /** @param peerId chosen here, so that nobody can pose as another */
+    /** @param peerId chosen by the tracker, so that no peer can pose as another */
     public record Member<S>(S socket, String modelId, String peerId) {}
 
     private final RandomGenerator random;

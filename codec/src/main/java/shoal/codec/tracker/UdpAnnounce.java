@@ -11,8 +11,8 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.PeerAddress;
 
 /**
- * One announce to a UDP tracker (BEP 15), with the path and query of its address (BEP 41). The first tick begins. It gives up much sooner
- * than the BEP's hour, since {@link AnnounceSchedule} tries again.
+ * One announce to a UDP tracker (BEP 15), with the path and query of its address (BEP 41). It starts with the first
+ * tick. It gives up much sooner than the BEP's hour, since {@link AnnounceSchedule} tries again.
  */
 public final class UdpAnnounce implements Machine<UdpAnnounce.Input, UdpAnnounce.Effect> {
     private static final long PROTOCOL_ID = 0x41727101980L;

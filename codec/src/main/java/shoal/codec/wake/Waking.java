@@ -9,8 +9,8 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 
 /**
- * Decides which sleeping nodes are woken for waiting requests, and for how long. A loss alone wakes nobody, or no machine could
- * ever sleep. The nodes that computed last are called first, and the others only if that does not help.
+ * Decides which sleeping nodes are woken for waiting requests, and for how long. A loss alone wakes no node, or no
+ * machine could ever sleep. The nodes that computed last are woken first, and the others only if that does not help.
  */
 public final class Waking implements Machine<Waking.Input, Waking.Effect> {
     /** A magic packet may be lost, or come while the machine is still falling asleep. */
@@ -19,14 +19,14 @@ public final class Waking implements Machine<Waking.Input, Waking.Effect> {
     static final Duration CALL_ALL_AFTER = Duration.ofSeconds(16);
     public static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** After a call in vain, requests are refused at once for so long: the machine is probably switched off. */
+    /** After a failed attempt, requests are refused at once for this long: the machine is probably switched off. */
     static final Duration PAUSE = Duration.ofMinutes(2);
 
     private static final int MAX_NAMED = 4;
 
     public sealed interface Input {
         /**
-         * A request cannot go on.
+         * A request cannot continue.
          *
          * @param asleep the nodes that offered to be woken and do not answer
          * @param computed the nodes that computed when the swarm was last ready

@@ -59,7 +59,7 @@ final class CheckpointFiles {
         if (names.contains(MODULES)) {
             wanted.addAll(List.of(MODULES, POOLING, SENTENCE_CONFIG));
         }
-        if (!names.contains(SINGLE)) { // transformers also prefers the single file
+        if (!names.contains(SINGLE)) { // The transformers library also prefers the single file.
             wanted.add(INDEX);
         }
         return wanted.stream().filter(names::contains).toList();

@@ -41,7 +41,7 @@ record DecoderShape(
     }
 
     /**
-     * Tells the layers of a type from those with full attention.
+     * Distinguishes the layers of a type from those with full attention.
      *
      * @param period the last of every so many layers has full attention, unless the file lists the types
      */

@@ -21,7 +21,7 @@ import shoal.codec.gguf.TensorInfo;
 
 /** Reads experts from the model's own file. */
 public final class DiskExperts implements ExpertSource {
-    /** A channel, and whether its reads pass the page cache by. */
+    /** A channel, and whether its reads bypass the page cache. */
     private record Opened(FileChannel channel, boolean direct) {}
 
     private final ModelFile file;
@@ -31,8 +31,8 @@ public final class DiskExperts implements ExpertSource {
     /**
      * Opens the files now, so they may be renamed later.
      *
-     * @param direct whether to pass the page cache by where the file system can. It would copy each expert, and push out the
-     *     weights that every token reads
+     * @param direct whether to bypass the page cache where the file system can. It would copy each expert, and push out
+     *     the weights that every token reads
      */
     public DiskExperts(ModelFile file, boolean direct) throws IOException {
         this.file = file;

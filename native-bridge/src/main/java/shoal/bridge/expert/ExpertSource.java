@@ -11,7 +11,7 @@ public interface ExpertSource extends AutoCloseable {
     /**
      * Blocks until all parts are filled with verified bytes.
      *
-     * @throws IOException if nobody has the expert; the message names it and reaches the user
+     * @throws IOException if no source has the expert; the message names it and reaches the user
      */
     void read(ExpertId id, ExpertBuffer into) throws IOException;
 
@@ -25,7 +25,7 @@ public interface ExpertSource extends AutoCloseable {
         return true;
     }
 
-    /** Makes reads that are under way end soon. */
+    /** Makes the reads in progress end soon. */
     @Override
     default void close() {}
 }

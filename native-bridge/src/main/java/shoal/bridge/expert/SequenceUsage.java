@@ -7,7 +7,7 @@ import java.util.WeakHashMap;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.expert.ExpertId;
 
-/** Counts for each live sequence how many of its tokens each expert has computed. Safe for several threads. */
+/** Counts for each live sequence how many of its tokens each expert has computed. This class is thread-safe. */
 public final class SequenceUsage {
     private final Map<SequenceMemory, Map<ExpertId, Integer>> counts = new WeakHashMap<>();
 

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 
 /**
- * BLAKE3 of a stream of bytes, as they come: <a href="https://github.com/BLAKE3-team/BLAKE3-specs">paper</a>, sections 2 and 5.1.
- * Whole chunks are hashed side by side. Not for several threads; done once {@link #finish} was called.
+ * BLAKE3 of a stream of bytes, as they come: <a href="https://github.com/BLAKE3-team/BLAKE3-specs">paper</a>, sections
+ * 2 and 5.1. Whole chunks are hashed in parallel lanes. An instance is not thread-safe, and is spent after
+ * {@link #finish}.
  */
 public final class Blake3 {
     public static final int SIZE_BYTES = 32;
@@ -30,7 +31,7 @@ public final class Blake3 {
     private long chunks;
     private boolean finished;
 
-    /** With the fastest provider that is here. */
+    /** Uses the fastest available provider. */
     public Blake3() {
         this(BlockHashers.chunkHasher());
     }
@@ -39,7 +40,7 @@ public final class Blake3 {
         this.hasher = hasher;
     }
 
-    /** Memory outside the heap; used again, since the collector is in no hurry to give it back. */
+    /** Off-heap memory, which is reused because the collector frees it late. */
     private record Scratch(MemorySegment buffer, MemorySegment values) {
         private static final ArrayBlockingQueue<Scratch> UNUSED = new ArrayBlockingQueue<>(16);
 
@@ -72,7 +73,7 @@ public final class Blake3 {
         long at = 0;
         long size = input.byteSize();
         while (at < size) {
-            if (buffered == BATCH_BYTES) { // and more follows: it is not the end of the tree
+            if (buffered == BATCH_BYTES) { // More data follows, so this batch does not end the tree.
                 subtree(buffer);
                 buffered = 0;
             }
@@ -103,7 +104,7 @@ public final class Blake3 {
             throw new IllegalStateException("finished already");
         }
         finished = true;
-        int whole = Math.max(0, (buffered - 1) / ChunkHasher.CHUNK_BYTES); // those that are not the last
+        int whole = Math.max(0, (buffered - 1) / ChunkHasher.CHUNK_BYTES); // These are all chunks but the last.
         hasher.chunks(buffer, whole, chunks, values);
         for (int i = 0; i < whole; i++) {
             add(values.asSlice((long) ChunkHasher.VALUE_BYTES * i, ChunkHasher.VALUE_BYTES), 1);
@@ -127,7 +128,7 @@ public final class Blake3 {
         add(values.asSlice(0, ChunkHasher.VALUE_BYTES), BATCH_CHUNKS);
     }
 
-    /** Puts a subtree of size chunks behind the others, and joins those of the same size. */
+    /** Puts a subtree of size chunks after the others, and joins those of the same size. */
     private void add(MemorySegment value, int size) {
         MemorySegment joined =
                 MemorySegment.ofArray(new byte[ChunkHasher.VALUE_BYTES]).copyFrom(value);

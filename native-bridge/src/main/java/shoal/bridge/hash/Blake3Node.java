@@ -18,7 +18,7 @@ record Blake3Node(int[] input, int[] block, long counter, int blockSize, int fla
     private static final int WORDS = 16;
     private static final int ROUNDS = 7;
 
-    /** Where each round finds its words: section 2.2, the permutation applied again and again. */
+    /** Where each round finds its words: section 2.2, the permutation applied repeatedly. */
     static final int[] SCHEDULE = schedule();
 
     private static int[] schedule() {

@@ -11,7 +11,7 @@ sealed interface ChunkHasher {
     int CHUNK_END = 2;
     int PARENT = 4;
 
-    /** Chaining values of count whole chunks that lie one behind the other and have the numbers from counter on. */
+    /** Chaining values of count whole chunks that lie consecutively and have the numbers from counter on. */
     void chunks(MemorySegment input, int count, long counter, MemorySegment values);
 
     /** Chaining values of count parents; children holds two values for each. Values may be children itself. */

@@ -7,7 +7,7 @@ import jdk.incubator.vector.IntVector;
 import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorSpecies;
 
-/** BLAKE3 chaining values of as many chunks or parents side by side as vectors have lanes (paper, section 5.3). */
+/** BLAKE3 chaining values of as many chunks or parents in parallel as vectors have lanes (paper, section 5.3). */
 final class VectorBlake3 {
     private static final VectorSpecies<Integer> SPECIES = IntVector.SPECIES_PREFERRED;
     private static final int LANES = SPECIES.length();

@@ -7,8 +7,8 @@ import jdk.incubator.vector.VectorSpecies;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * SHA-256 (FIPS 180-4) of as many blocks side by side as the widest vectors have 32-bit lanes: lane i of every vector belongs to
- * block i. Plain Java; where the JDK's own instructions are faster for the few blocks left over, those go there.
+ * SHA-256 (FIPS 180-4) of as many blocks in parallel as the widest vectors have 32-bit lanes: lane i of every vector
+ * belongs to block i. The few blocks left over go to the JDK where that is faster.
  */
 final class VectorBlockHasher extends LaneBlockHasher {
     private static final VectorSpecies<Integer> SPECIES = IntVector.SPECIES_PREFERRED;
@@ -21,7 +21,7 @@ final class VectorBlockHasher extends LaneBlockHasher {
 
     private static final int[] K = Sha256Words.ROUNDS;
 
-    /** The schedule of the block of padding behind 16 KiB, with K added: the same for all. */
+    /** The schedule of the block of padding after 16 KiB, with K added: the same for all. */
     private static final int[] PADDING = Sha256Words.scheduleOfPadding(Pieces.BLOCK_SIZE);
 
     /** Lanes of the preferred vectors; fewer than 4 are of no use. */
@@ -48,7 +48,7 @@ final class VectorBlockHasher extends LaneBlockHasher {
                 }
                 return;
             }
-            for (int lane = 0; lane < LANES; lane++) { // lanes without a block repeat the first
+            for (int lane = 0; lane < LANES; lane++) { // Lanes without a block repeat the first one.
                 int block = first + (lane < count ? lane : 0);
                 data[lane] = blocks.data[block];
                 offset[lane] = blocks.offset[block];

@@ -1,4 +1,4 @@
-/** SHA-256 of many blocks at once, BLAKE3, and the choice of who computes them. */
+/** SHA-256 of many blocks at once, BLAKE3, and the choice of their implementation. */
 @NullMarked
 package shoal.bridge.hash;
 

@@ -4,19 +4,19 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * Reference-counted blocks of one size, for the parts of one {@link CachePart.Pool}. Nobody writes a shared block.
+ * Reference-counted blocks of one size, for the parts of one {@link CachePart.Pool}. A shared block is read-only.
  *
  * @param <B> names a block
  */
 public interface BlockPool<B> {
-    /** A block that nobody else holds. Its contents are left over from others. */
+    /** Returns an unshared block, whose contents are stale. */
     B take();
 
     B share(B block);
 
     boolean isShared(B block);
 
-    /** A block that nobody else holds, with the contents of another. */
+    /** Returns an unshared copy of a block. */
     B copyOf(B block);
 
     void giveBack(B block);

@@ -5,7 +5,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 
 /**
- * One thing that a layer remembers of a sequence. A layer has any number of parts.
+ * One component of a layer's cached state for a sequence. A layer has any number of parts.
  *
  * @param layer counts from 0 within the stage
  * @param heads KV heads; 1 for the other kinds

@@ -5,8 +5,8 @@ import java.util.stream.IntStream;
 import shoal.codec.base.Bounds;
 
 /**
- * What a stage remembers of a sequence: pages that grow with it, and in some families a part of fixed size that needs snapshots
- * (docs/adr/0037).
+ * The shape of a stage's cache for one sequence: pages that grow with it, and in some families a part of fixed size
+ * that needs snapshots (docs/adr/0037).
  *
  * @param kvHeads the model's; a part may have fewer
  * @param headSize the model's; a part may have another

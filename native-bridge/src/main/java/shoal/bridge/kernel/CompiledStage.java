@@ -19,8 +19,8 @@ public interface CompiledStage extends AutoCloseable {
     void run(StageBatch batch);
 
     /**
-     * Begins a batch whose last layers can't be computed yet. Its positions are taken at once, so others of the same sequences may begin
-     * behind it; each layer is for the batches in the order in which they began.
+     * Begins a batch whose last layers can't be computed yet. Its positions are taken at once, so others of the same
+     * sequences may begin after it. Batches must pass each layer in the order in which they began.
      *
      * @param layers that are computed now, 1 and more
      * @throws UnsupportedOperationException if these kernels need all weights before they compute anything

@@ -10,8 +10,8 @@ import java.util.function.LongSupplier;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Whether a device that nobody named is worth its place: it multiplies random matrices as the CPU's kernels do, and one token by
- * them in clearly less time.
+ * Tests whether to use a device that the user did not name. It must multiply random matrices as the CPU does, and be
+ * clearly faster for one token.
  */
 final class DeviceTrial {
     /** Wide enough for a device to have work in all its parts; the matrices have 16 million values each. */
@@ -19,7 +19,7 @@ final class DeviceTrial {
 
     private static final int ROWS = 4_096;
 
-    /** One token, and enough to be made in another way. */
+    /** One token, and enough tokens to take the batch kernel. */
     private static final int[] TOKENS = {1, 17};
 
     /** Types of several ways to be unpacked: plain halves, blocks of 32, and blocks of 256 with scales of scales. */
@@ -27,7 +27,7 @@ final class DeviceTrial {
 
     private static final int RUNS = 5;
 
-    /** Of the largest output. Both add in F32, in orders of their own. */
+    /** The tolerance relative to the largest output. Both sides add in F32, in different orders. */
     private static final double TOLERANCE = 1e-4;
 
     /** A device has to win by more than noise, since what it gains is less with copies to and from it. */
@@ -89,7 +89,7 @@ final class DeviceTrial {
 
     private static MemorySegment multiplied(CompiledStage stage, MemorySegment input, int tokens, Arena arena) {
         MemorySegment output = arena.allocate((long) tokens * ROWS * Float.BYTES, Float.BYTES);
-        output.fill((byte) -1); // NaN, should anything be left out
+        output.fill((byte) -1); // Any output that the device skips stays NaN.
         run(stage, input, tokens, output);
         return output;
     }

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What kernels need of a bounded cache of experts. Safe for several threads. */
+/** What kernels need of a bounded cache of experts. Implementations are thread-safe. */
 public interface ExpertPaging {
     /** An expert that stays in memory until its turn moves on. */
     interface Resident {
@@ -16,10 +16,10 @@ public interface ExpertPaging {
         MemorySegment part(int index);
     }
 
-    /** The experts that one layer of one batch needs, in the order in which they are ready. Used by one thread. */
+    /** The experts that one layer of one batch needs, in the order in which they are ready. One thread uses it. */
     interface Turn extends AutoCloseable {
         /**
-         * Lets go of the experts of the last call, and waits for more.
+         * Releases the experts of the last call, and waits for more.
          *
          * @return empty when none is {@link #awaited}, or when none came in time
          * @throws java.io.UncheckedIOException if an expert cannot be had; the message names it
@@ -49,10 +49,12 @@ public interface ExpertPaging {
      * @param inputs gives (tokens, hidden); it is called before this returns, or never
      * @return (tokens, hidden), or null to fetch the expert; so does the caller if the future fails
      */
-    @Nullable CompletableFuture<float[]> computeElsewhere(int layer, int expert, int tokens, Supplier<float[]> inputs);
+    @Nullable
+    CompletableFuture<float[]> computeElsewhere(int layer, int expert, int tokens, Supplier<float[]> inputs);
 
-    /** Who is told of long waits on this thread; null for nobody. */
-    @Nullable LateExperts watcher();
+    /** Returns the listener for long waits on this thread, or null. */
+    @Nullable
+    LateExperts watcher();
 
     /** The router sent one token of a sequence to an expert. */
     void chosen(SequenceMemory sequence, int layer, int expert);

@@ -7,17 +7,21 @@ import java.util.ServiceLoader;
 import java.util.stream.Collectors;
 
 /**
- * Which provider runs the kernels.
+ * The chosen kernel provider.
  *
  * @param why one clause for the log
- * @param faster per faster provider that can't run here: why, and what to do about it
+ * @param faster for each faster provider that cannot run here, the reason and the remedy
  */
 public record KernelChoice(KernelProvider provider, String why, List<String> faster) {
     public KernelChoice {
         faster = List.copyOf(faster);
     }
 
-    /** The CPU's fastest that run here, or those that settings name. @throws IllegalArgumentException if that one can't run */
+    /**
+     * Chooses the provider that the settings name, or else the fastest CPU provider.
+     *
+     * @throws IllegalArgumentException if the named one cannot run
+     */
     public static KernelChoice of(KernelSettings settings) {
         List<KernelProvider> providers = new ArrayList<>();
         ServiceLoader.load(KernelProvider.class, KernelProvider.class.getClassLoader())
@@ -26,9 +30,9 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
     }
 
     /**
-     * Kernels that run, which their user closes.
+     * Open kernels, which their user closes.
      *
-     * @param provider the name of whoever brings them; of several devices the first one's
+     * @param provider the provider's name; with several devices, the first one's
      * @param why one clause for the log
      */
     public record Opened(Kernels kernels, String provider, String why) {}

@@ -13,7 +13,10 @@ public interface KernelProvider {
     /** Whether the kernels run here. Does not throw. */
     Readiness readiness();
 
-    /** Whether they compute on devices with a driver of their own, which may be none: then nobody misses them. */
+    /**
+     * Returns whether the kernels run on devices with their own driver. A machine may have none, so their absence is
+     * not reported.
+     */
     default boolean runsOnDevices() {
         return false;
     }

@@ -11,10 +11,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 
 /**
- * What a user may say about kernels.
+ * The user's kernel settings.
  *
- * @param provider a provider's name, with the number of one of its devices if it has some ({@code opencl:0}), or several such with
- *     commas between them; {@code cpu} for the fastest without a device; or null for the fastest that runs here
+ * @param provider a provider's name, with the number of one of its devices if it has some ({@code opencl:0}), or
+ *     several such with commas between them; {@code cpu} for the fastest without a device; or null for the fastest that
+ *     runs here
  * @param threads computing threads, the caller's included
  * @param deviceLayers of a stage that its devices take together, at most; or {@link SplitKernels#AS_MANY_AS_FIT}
  */
@@ -66,9 +67,10 @@ public record KernelSettings(@Nullable String provider, int threads, int deviceL
     public static final String CPU = "cpu";
 
     /**
-     * The provider that a user means who names kernels and a device, each of which may be null or {@code auto}.
+     * Resolves the user's choice of kernels and device, each of which may be null or {@code auto}.
      *
-     * @throws IllegalArgumentException if there is no such device, naming those there are, or these kernels don't run on it
+     * @throws IllegalArgumentException if there is no such device, with the list of devices, or if these kernels do not
+     *     run on it
      */
     public static @Nullable String providerFor(@Nullable String kernels, @Nullable String device) {
         String named = kernels == null || kernels.equals("auto") ? null : kernels;
@@ -97,7 +99,7 @@ public record KernelSettings(@Nullable String provider, int threads, int deviceL
         return device;
     }
 
-    /** Whether the device itself is there, its provider says when it is opened. */
+    /** Checks only the device's name. Its provider reports on opening whether the device exists. */
     private static void requireDevice(KernelSettings one) {
         List<KernelProvider> providers = KernelChoice.deviceProviders();
         if (!CPU.equals(one.providerName())

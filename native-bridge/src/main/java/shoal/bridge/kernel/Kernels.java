@@ -5,21 +5,16 @@ import java.util.Set;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Somebody who can run stages: a CPU with plain loops, one with the Vector API, a native library, a GPU. Weights are handed over
- * once, a whole stage is compiled once, and each batch is one call.
- *
- * <h2>Arithmetic</h2>
- *
- * Weights stay as they are stored. With F32, F16 and BF16 weights, activations are F32 (but for tensor cores, which take them rounded to
- * the type of F16 and BF16 weights). With quantised weights, activations are
- * first quantised to blocks of 32: scale = max|x| / 127 (F32), or a power of two ({@link ActivationScale}), q = x / scale rounded to the
- * nearest, ties to even; a block whose max is below 1e-30 is all zeros. Products of a block are summed as integers.
- *
- * <h2>Order of sums</h2>
- *
- * A CPU provider adds in one fixed order, so that results do not depend on vector width, threads, chunks or neighbours in a
- * batch, and equal the oracle's bit for bit ({@link SumOrder}). A provider whose order is another says so by
- * {@link #keepsSumOrder()}, and is then held to the oracle within a tolerance; it still must not depend on chunks or neighbours.
+ * An implementation that runs stages: a CPU with plain loops, one with the Vector API, a native library, a GPU. Weights
+ * are handed over once, a whole stage is compiled once, and each batch is one call. <h2>Arithmetic</h2> Weights stay as
+ * they are stored. With F32, F16 and BF16 weights, activations are F32 (except on tensor cores, which take them rounded
+ * to the type of F16 and BF16 weights). With quantised weights, activations are first quantised to blocks of 32: scale
+ * = max|x| / 127 (F32), or a power of two ({@link ActivationScale}), q = x / scale rounded to the nearest, ties to
+ * even; a block whose max is below 1e-30 is all zeros. Products of a block are summed as integers. <h2>Order of
+ * sums</h2> A CPU provider adds in one fixed order, so that results do not depend on vector width, threads, chunks or
+ * neighbours in a batch, and equal the oracle's bit for bit ({@link SumOrder}). A provider whose order is another says
+ * so by {@link #keepsSumOrder()}, and is then held to the oracle within a tolerance; it still must not depend on chunks
+ * or neighbours.
  */
 public interface Kernels extends AutoCloseable {
     /** One word for logs, such as {@code vector-512}. */

@@ -2,9 +2,12 @@ package shoal.bridge.kernel;
 
 import java.util.Set;
 
-/** Is told when a batch has waited long for experts, and may end the batch by throwing, so that other sequences go on. */
+/**
+ * A listener for a batch that has waited long for experts. It may end the batch by throwing, so that other sequences
+ * can continue.
+ */
 public interface LateExperts {
-    /** For how long no expert may come before this is told. */
+    /** Returns how long no expert may arrive before this listener is called. */
     long patienceNanos();
 
     /** @param sequences those that need these experts */

@@ -32,7 +32,10 @@ public sealed interface Op {
     /** out[t,o] = sum over c of in[t,c] * weights[o,c], plus bias[o] if there is one. */
     record MatMul(PreparedWeights weights, float @Nullable [] bias, Slot in, Slot out) implements Op {}
 
-    /** Turns pairs of each head of values, in place, by the angle of the token's position. values: (T, heads * headSize). */
+    /**
+     * Rotates pairs of each head of values, in place, by the angle of the token's position. values: (T, heads *
+     * headSize).
+     */
     record Rope(Slot values, int heads, int headSize, RopeTable table) implements Op {}
 
     /** Keeps the keys and values of the batch's tokens in their sequences. layer is an index into {@link CacheShape#parts}. */

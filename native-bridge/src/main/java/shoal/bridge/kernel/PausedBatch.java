@@ -1,6 +1,8 @@
 package shoal.bridge.kernel;
 
-/** A batch of which some layers are computed; what they have made of it is kept. Used by one thread at a time. */
+/**
+ * A batch of which some layers are computed; what they have made of it is kept. Only one thread may use it at a time.
+ */
 public interface PausedBatch {
     /** How many of the first layers are computed. */
     int layers();

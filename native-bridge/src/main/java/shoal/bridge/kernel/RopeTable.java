@@ -2,7 +2,7 @@ package shoal.bridge.kernel;
 
 /**
  * The angles of rotary position embedding (RoFormer, section 3.2.2): at position p, pair i of each head is turned by
- * {@code p * frequencies[i]} radians, and both values are multiplied by magnitude (1 but for YaRN).
+ * {@code p * frequencies[i]} radians, and both values are multiplied by magnitude (1 except with YaRN).
  *
  * @param frequencies one per pair, after scaling and factors; the first 2 * length values of a head are turned
  */

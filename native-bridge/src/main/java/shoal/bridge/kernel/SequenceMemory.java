@@ -3,8 +3,8 @@ package shoal.bridge.kernel;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Keys and values of one sequence in one stage, in a provider's memory. Grows as positions are written. One thread at a
- * time; close when no batch that names it is running.
+ * Keys and values of one sequence in one stage, in a provider's memory. It grows as positions are written. It is not
+ * thread-safe, and may be closed only while no batch uses it.
  */
 public interface SequenceMemory extends AutoCloseable {
     /** Positions held: 0..length-1. */
@@ -33,7 +33,7 @@ public interface SequenceMemory extends AutoCloseable {
         return Math.min(position, length());
     }
 
-    /** Keeps a snapshot at the present length, if the shape needs any. It takes memory once the sequence goes on. */
+    /** Keeps a snapshot at the present length, if the shape needs any. It takes memory once the sequence grows. */
     default void snapshot() {}
 
     /** The lengths at which snapshots are kept, rising. */
@@ -47,10 +47,13 @@ public interface SequenceMemory extends AutoCloseable {
     /** Writes {@link CacheShape#snapshotBytes} bytes. @throws IllegalArgumentException if the length is no resume point */
     default void copySnapshotTo(int length, MemorySegment to) {}
 
-    /** Takes up what {@link #copySnapshotTo} wrote for the present length. After {@link #copyFrom} the sequence needs it to go on. */
+    /**
+     * Restores the snapshot that {@link #copySnapshotTo} wrote for the current length. After {@link #copyFrom}, the
+     * sequence needs it to continue.
+     */
     default void copySnapshotFrom(MemorySegment from) {}
 
-    /** What a position leaves behind. */
+    /** Returns the shape of this sequence's cache. */
     CacheShape shape();
 
     /** Whether a key or value that is too large for the cache shows only later, as NaN in the results. A device cannot throw. */
@@ -66,8 +69,8 @@ public interface SequenceMemory extends AutoCloseable {
     void copyTo(KeyValuePages to);
 
     /**
-     * Takes up copied positions, right behind those that it has: from then on it goes on as the one that they were copied from, to the
-     * last bit where both are run by kernels of one kind.
+     * Appends copied positions. The sequence then continues like the original, bit for bit if both use the same kind of
+     * kernels.
      *
      * @throws IllegalArgumentException if they do not fit
      */

@@ -11,8 +11,9 @@ import java.util.stream.Collectors;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Kernels that share a stage: the first take its first layers, and so on; the last take what is left, at least all that follows the
- * last layer. Activations pass from one to the next through memory of the host. Owns them all.
+ * Kernels that share a stage: the first take its first layers, and so on; the last take what is left, at least all that
+ * follows the last layer. Activations pass from one to the next through memory of the host. This object owns all of
+ * them.
  */
 public final class SplitKernels implements Kernels {
     /** As many layers as have room. */
@@ -23,10 +24,10 @@ public final class SplitKernels implements Kernels {
     /** @param layers of a stage that these kernels take, at most; or {@link #AS_MANY_AS_FIT} */
     public record Share(Kernels kernels, int layers) {}
 
-    /** A matrix that nobody has taken over yet. */
+    /** A matrix that no kernels have taken over yet. */
     private record Given(GgmlType type, int rows, int columns, MemorySegment mapped) implements PreparedWeights {}
 
-    /** @param shares one and more; what is said of the last one's layers is not asked for */
+    /** @param shares at least one; the last one's layer count is ignored */
     public SplitKernels(List<Share> shares) {
         this.shares = List.copyOf(shares);
     }

@@ -9,11 +9,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param slots by their index
  * @param input where a later stage's activations come in; a first stage begins with {@link Op.Embed} instead
- * @param output what a stage hands on, or a last stage's logits
+ * @param output what a stage passes on, or a last stage's logits
  * @param body over all tokens of the batch
- * @param head over the rows whose logits are wanted, beginning with {@link Op.SelectRows}; empty but for a last stage
- * @param layerStarts for each layer the index of its first operation in the body; may be empty if each layer has one {@link Op.Store}
- * @param pictures a second input of a first stage whose model can see; no operation changes it
+ * @param head over the rows whose logits are wanted, beginning with {@link Op.SelectRows}; empty except in a last stage
+ * @param layerStarts for each layer the index of its first operation in the body; may be empty if each layer has one
+ *     {@link Op.Store}
+ * @param pictures a second input of a first stage whose model has vision; no operation changes it
  * @param finalStates a second output of a last stage, for all tokens, which feeds a draft block
  */
 public record StageProgram(

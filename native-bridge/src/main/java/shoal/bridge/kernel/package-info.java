@@ -1,4 +1,4 @@
-/** The operations of a model's stage as data, and the choice of who carries them out. */
+/** The operations of a model's stage as data, and the choice of the kernels that run them. */
 @NullMarked
 package shoal.bridge.kernel;
 

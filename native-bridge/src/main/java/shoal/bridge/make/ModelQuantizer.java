@@ -19,8 +19,8 @@ import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * One model file to another of other tensor types: the file that llama.cpp's llama-quantize writes, bit for bit, metadata and order of
- * tensors included. Parts of tensors are read, quantised and written one after the other.
+ * Converts a model file to other tensor types. The result is the file that llama.cpp's llama-quantize writes, bit for
+ * bit, metadata and order of tensors included. Parts of tensors are read, quantised and written one after the other.
  */
 public final class ModelQuantizer {
     /** What can be written. */
@@ -49,10 +49,11 @@ public final class ModelQuantizer {
     private ModelQuantizer() {}
 
     /**
-     * Writes the new file by way of a temporary one beside it.
+     * Writes the new file through a temporary one beside it.
      *
-     * @param progress hears the bytes written so far
-     * @throws MalformedException if a source is quantised and that was not asked for, a value is not finite, or a type can't be read
+     * @param progress receives the bytes written so far
+     * @throws MalformedException if a source is quantised and that was not asked for, a value is not finite, or a type
+     *     can't be read
      * @throws IOException in one line if a file can't be read or written
      */
     public static Result quantise(Path in, Path out, Request request, LongConsumer progress) throws IOException {
@@ -79,7 +80,7 @@ public final class ModelQuantizer {
                         + " already; quantising it again loses more. Take the F16 or F32 file,"
                         + " or add --allow-requantize");
             }
-            ScalarOperations.dequantizer(tensor.type()); // refuses by name what can't be read
+            ScalarOperations.dequantizer(tensor.type()); // This rejects an unreadable type by name.
         }
     }
 

@@ -59,7 +59,7 @@ final class NewFile implements AutoCloseable {
         }
         Path temporary =
                 folder.resolve("." + name + "." + ProcessHandle.current().pid() + ".tmp");
-        temporary.toFile().deleteOnExit(); // when the program is interrupted, nobody closes
+        temporary.toFile().deleteOnExit(); // An interrupted program never calls close.
         FileChannel channel = FileChannel.open(
                 temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
         tryLock(channel);
@@ -135,7 +135,7 @@ final class NewFile implements AutoCloseable {
         }
     }
 
-    /** The file is whole: it gets its name, in place of another that had it. */
+    /** Gives the complete file its name, replacing any other file of that name. */
     void finish() throws IOException {
         flush();
         channel.force(true);

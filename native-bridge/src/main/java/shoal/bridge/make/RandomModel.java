@@ -19,9 +19,9 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * A model of random weights in the measures of a {@link Recipe}: it loads, runs at the speed of a real one, keeps its activations
- * within bounds, and writes noise. The same recipe, type and seed give the same bytes. Never more than a part of one tensor is in
- * memory.
+ * A model of random weights with the dimensions of a {@link Recipe}: it loads, runs at the speed of a real one, keeps
+ * its activations within bounds, and writes noise. The same recipe, type and seed give the same bytes. Never more than
+ * a part of one tensor is in memory.
  */
 public final class RandomModel {
     private static final int BUFFER_BYTES = 8 << 20;
@@ -35,10 +35,10 @@ public final class RandomModel {
     private RandomModel() {}
 
     /**
-     * Writes the file, by way of a temporary one beside it.
+     * Writes the file, through a temporary one beside it.
      *
      * @param pure every matrix has the main type of the file type; else as {@link Mixture} has it
-     * @param progress hears the bytes written so far
+     * @param progress receives the bytes written so far
      * @return the file's size in bytes
      * @throws IOException in one line if there is no room, or it can't be written
      */
@@ -94,7 +94,7 @@ public final class RandomModel {
             for (long i = 0; i < count; i++) {
                 part.setAtIndex(Dequantizer.INT, i, (int) (i % recipe.experts()));
             }
-        } else if (name.equals("rope_freqs.weight")) { // Only a quarter of the pairs turn.
+        } else if (name.equals("rope_freqs.weight")) { // Only a quarter of the pairs are rotated.
             for (long i = 0; i < count; i++) {
                 part.setAtIndex(RandomBlocks.FLOAT, i, i < count / 4 ? 1 : 1e30f);
             }

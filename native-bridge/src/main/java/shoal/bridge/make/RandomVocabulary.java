@@ -69,7 +69,7 @@ final class RandomVocabulary {
         List<String> tokens = new ArrayList<>();
         var types = new ArrayList<Integer>();
         int beyond = BYTES;
-        for (int i = 0; i < BYTES; i++) { // GPT-2's letter for each byte
+        for (int i = 0; i < BYTES; i++) { // This is GPT-2's character for each byte.
             boolean shown = i >= '!' && i <= '~' || i >= 0xa1 && i <= 0xac || i >= 0xae;
             tokens.add(String.valueOf((char) (shown ? i : beyond++)));
         }

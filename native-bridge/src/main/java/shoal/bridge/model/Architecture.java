@@ -19,7 +19,7 @@ public interface Architecture {
         return ModelConfig.read(header);
     }
 
-    /** What its layers hand on and remember. In most families that is one vector, and keys and values. */
+    /** Returns what the layers pass on and cache. In most families that is one vector, and keys and values. */
     default ModelLayout layout(ModelConfig config, MetadataKeys keys) {
         // This refuses a list whose entries differ.
         keys.bounded("attention.head_count_kv", config.kvHeads(), 1, config.heads());
@@ -27,7 +27,7 @@ public interface Architecture {
     }
 
     /**
-     * What the layers of a range compute; with the embedding before layer 0 and the head behind the last one.
+     * What the layers of a range compute; with the embedding before layer 0 and the head after the last one.
      *
      * @param contextLength most positions that a sequence may have; some models turn positions by it
      * @throws shoal.codec.base.MalformedException naming a tensor that is missing or has another shape or type

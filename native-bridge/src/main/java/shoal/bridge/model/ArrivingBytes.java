@@ -3,7 +3,7 @@ package shoal.bridge.model;
 import java.util.List;
 import shoal.codec.base.ByteRange;
 
-/** The bytes of a file that is being fetched. Safe for several threads. */
+/** The bytes of a file that is being fetched. Implementations are thread-safe. */
 public interface ArrivingBytes extends Presence {
     /** Once this is true, it stays true. */
     boolean isWhole();

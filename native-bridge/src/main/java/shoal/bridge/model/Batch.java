@@ -88,7 +88,10 @@ public record Batch(
         /** To a first stage. */
         record Tokens(int[] ids) implements Input {}
 
-        /** To a later one: (T, {@link Stage#inputWidth}) F32 little-endian, the output of the stage before. Not kept. */
+        /**
+         * The input of a later stage: (T, {@link Stage#inputWidth}) F32 little-endian, the output of the stage before.
+         * The stage does not keep it.
+         */
         record Activations(MemorySegment values) implements Input {}
     }
 

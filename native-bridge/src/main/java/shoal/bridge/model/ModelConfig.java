@@ -6,14 +6,14 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorPlaces;
 
 /**
- * A model's measures, from its metadata alone: a vocabulary file has them too. Checked against each other here, and against the
- * tensors' shapes by {@link Weights}.
+ * A model's dimensions, from its metadata alone, so a vocabulary file has them too. They are checked against each other
+ * here, and against the tensors' shapes by {@link Weights}.
  *
  * @param layers without draft blocks
  * @param kvHeads heads of keys and values, the most of any layer; divides heads
  * @param feedForward width of the feed-forward layers, of one expert if there are experts
  * @param contextLength most positions the model was made for
- * @param ropeDimensions values of a head that are turned, the first ones; even
+ * @param ropeDimensions values of a head that are rotated, the first ones; even
  * @param experts 0 for a dense model
  */
 public record ModelConfig(

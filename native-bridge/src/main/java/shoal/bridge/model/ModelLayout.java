@@ -11,10 +11,10 @@ import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
 
 /**
- * What a model's layers hand on and what they remember, known from metadata alone. Everything that a later stage needs travels in a
- * token's row, so a model can be cut before any layer, and cuts differ only in what they cost.
+ * The data that a model's layers pass on and cache, derived from metadata alone. Everything that a later stage needs
+ * travels in a token's row, so a model can be cut before any layer, and cuts differ only in what they cost.
  *
- * @param pictureWidth of a {@link PictureRow}; 0 if the model cannot see
+ * @param pictureWidth of a {@link PictureRow}; 0 if the model has no vision
  * @param hasDraftBlock whether the metadata names one that can run; it counts as the layer after the last
  */
 public record ModelLayout(

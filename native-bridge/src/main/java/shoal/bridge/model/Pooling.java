@@ -71,7 +71,9 @@ public record Pooling(Kind kind, boolean causal, List<Integer> projections, int 
         return kind == Kind.RANK;
     }
 
-    /** Whether a text may be computed in parts, like a prompt: only its last token counts, and no token looks ahead. */
+    /**
+     * Whether a text may be computed in chunks, like a prompt: only its last token counts, and no token looks ahead.
+     */
     public boolean readsInParts() {
         return causal && (kind == Kind.LAST || ranks());
     }

@@ -21,12 +21,17 @@ public interface TensorSource {
      */
     MemorySegment tensor(TensorInfo tensor);
 
-    /** Whether all tensors are here. Else a stage is told which of its layers are ({@link Stage#arrived}), or waits by itself. */
+    /**
+     * Whether all tensors are here. Otherwise a stage is notified of its arrived layers ({@link Stage#arrived}), or
+     * waits by itself.
+     */
     default boolean isWhole() {
         return true;
     }
 
-    /** Where the tensor's bytes lie, or will lie: for who reads them only when their layer is computed. */
+    /**
+     * Returns where the tensor's bytes lie or will lie, for kernels that read them only when their layer is computed.
+     */
     default MemorySegment place(TensorInfo tensor) {
         return tensor(tensor);
     }

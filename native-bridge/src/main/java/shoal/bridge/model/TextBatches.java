@@ -6,7 +6,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 
-/** Runs texts through one stage of an embedding model. Only a text that comes in parts leaves keys and values behind. One thread at a time. */
+/**
+ * Runs texts through one stage of an embedding model. Only a text that comes in chunks leaves keys and values behind.
+ * This class is not thread-safe.
+ */
 public final class TextBatches implements AutoCloseable {
     private final Stage stage;
     private @Nullable SequenceMemory unfinished;

@@ -29,7 +29,7 @@ public final class PrefillReceiver {
     }
 
     /**
-     * After a failure the sequence holds the chunks that came whole; one that needs snapshots cannot go on from them.
+     * After a failure the sequence holds the chunks that came whole; one that needs snapshots cannot resume from them.
      *
      * @throws MalformedException if a block is not the one that is due
      */

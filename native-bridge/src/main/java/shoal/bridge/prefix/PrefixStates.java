@@ -44,7 +44,11 @@ public final class PrefixStates {
                 .toList();
     }
 
-    /** Has a stage with all layers compute the tokens from the sequence's length up to an end. @param progress is told the length */
+    /**
+     * Has a stage with all layers compute the tokens from the sequence's length up to an end.
+     *
+     * @param progress receives the length
+     */
     public static void read(Stage stage, SequenceMemory memory, int[] tokens, int end, IntConsumer progress) {
         for (int from = memory.length(); from < end; from = memory.length()) {
             int[] chunk = Arrays.copyOfRange(tokens, from, Math.min(end, from + PrefillMessage.CHUNK));
@@ -53,7 +57,7 @@ public final class PrefixStates {
         }
     }
 
-    /** The header for a sequence that nobody else writes to, and that ends with the last of these pages. */
+    /** The header for a sequence that no other thread writes to, and that ends with the last of these pages. */
     public static PrefixHeader describe(
             StateKind kind, LayerRange layers, PageHashes pages, List<Integer> tokens, SequenceMemory memory) {
         List<Integer> lengths = IntStream.concat(Arrays.stream(memory.snapshots()), IntStream.of(pages.positions()))

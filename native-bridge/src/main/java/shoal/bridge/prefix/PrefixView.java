@@ -71,7 +71,7 @@ public final class PrefixView implements AutoCloseable {
     }
 
     /**
-     * A new sequence that goes on as the one that was saved. The caller closes it.
+     * Opens a new sequence that continues the saved one. The caller closes it.
      *
      * @throws IOException also if the stage keeps other parts than the files have
      */

@@ -8,7 +8,7 @@ public interface StageSessions {
     SharedStage shared();
 
     /**
-     * A fork of a session at the last page boundary, up to a length, from which it can go on. The caller closes it.
+     * A fork of a session at the last page boundary, up to a length, from which it can resume. The caller closes it.
      *
      * @return empty if the session is gone
      */

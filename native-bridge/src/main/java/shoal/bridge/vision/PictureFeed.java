@@ -29,7 +29,7 @@ public final class PictureFeed {
         return prompt.spans();
     }
 
-    /** Hands out the rows of positions from..to-1 that are not all zero, about a megabyte at a time. */
+    /** Emits the rows of positions from..to-1 that are not all zero, about a megabyte at a time. */
     public void rows(int from, int to, Sink sink) {
         int shift = 0;
         int textStart = from;

@@ -12,7 +12,10 @@ import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.MalformedException;
 
-/** A projector that runs on CPU kernels of its own. Its file is the caller's and outlives it. One thread at a time. */
+/**
+ * A projector that runs on CPU kernels of its own. The caller owns its file, which must outlive it. This class is not
+ * thread-safe.
+ */
 public final class Projector implements AutoCloseable {
     private final ProjectorConfig config;
     private final HostKernels kernels;
@@ -40,7 +43,11 @@ public final class Projector implements AutoCloseable {
         }
     }
 
-    /** On the CPU's fastest kernels. @param threads 0 for one a core */
+    /**
+     * Uses the CPU's fastest kernels.
+     *
+     * @param threads 0 for one per core
+     */
     public Projector(TensorSource file, int threads) {
         this(
                 file,
@@ -57,8 +64,8 @@ public final class Projector implements AutoCloseable {
      * A vector for each token, row by row. The bits depend neither on the kernels nor on the number of threads.
      *
      * @param pixels as {@link ProjectorConfig#resize} gives them
-     * @param cancelled is asked often, by any thread
-     * @throws CancellationException once it says so
+     * @param cancelled is polled often, by any thread
+     * @throws CancellationException once it returns true
      */
     public float[] encode(Pixels pixels, BooleanSupplier cancelled) {
         int side = config.tokenSide();

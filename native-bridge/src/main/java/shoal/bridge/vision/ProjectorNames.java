@@ -11,8 +11,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Tells by file names which projectors may belong to a model. The header cannot tell alone, because fine-tunes of one model have
- * projectors of the same shape.
+ * Decides by file names which projectors may belong to a model. The header cannot tell alone, because fine-tunes of one
+ * model have projectors of the same shape.
  */
 public final class ProjectorNames {
     /** What a user writes to run a model without its projector. */

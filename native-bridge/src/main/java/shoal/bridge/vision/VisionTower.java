@@ -23,6 +23,8 @@ interface VisionTower {
     /** Adds a layer's attention and feed-forward network to the stream. */
     void finish(int layer, Rows stream, Rows attended);
 
-    /** Hands out what the stream gives after a layer: a row for each token, and which part of the token's vector that is. */
+    /**
+     * Emits what the stream gives after a layer: a row for each token, and which part of the token's vector that is.
+     */
     void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out);
 }

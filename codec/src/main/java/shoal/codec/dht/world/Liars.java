@@ -14,8 +14,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 
 /**
- * Nodes that work together against lookups. They join like any other and answer pings, so they stay in routing tables. They confirm
- * every record and hand out none, and they never name an honest node. Their ids are random, as ids are without a search for keys.
+ * Nodes that work together against lookups. They join like any other and answer pings, so they stay in routing tables.
+ * They confirm every record and return none, and they never name an honest node. Their ids are random, as ids are
+ * without a search for keys.
  */
 public final class Liars {
     private static final int NAMED = 20;
@@ -25,9 +26,9 @@ public final class Liars {
     private final TreeMap<Hash256, Contact> byId = new TreeMap<>();
     private final RandomGenerator random;
 
-    /** Whom a liar names when it is asked for the nodes closest to a target. */
+    /** The contacts that a malicious node names when it is asked for the nodes closest to a target. */
     public enum Lie {
-        /** It names the 20 liars closest to the target, who all answer. */
+        /** It names the 20 liars closest to the target, all of which answer. */
         EACH_OTHER,
         /** It names 20 invented contacts that are closer than any node. */
         DEAD_CONTACTS

@@ -6,7 +6,8 @@ import java.util.function.ToDoubleFunction;
 /** What a number of lookups for provider records came to. */
 public record Survey(List<Sample> samples) {
     /**
-     * @param hops the length of the chain of referrals to the closest node that answered; 1 for a contact of the asker's own table
+     * @param hops the length of the chain of referrals to the closest node that answered; 1 for a contact of the
+     *     requester's own table
      * @param secondsToRecord until the record came; infinite if it did not
      */
     public record Sample(int hops, int questions, double secondsToRecord, double secondsToEnd) {}

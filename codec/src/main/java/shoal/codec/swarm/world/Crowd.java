@@ -18,13 +18,13 @@ public final class Crowd {
     private Crowd() {}
 
     /**
-     * What came of it.
+     * The result of a run.
      *
-     * @param whole whether all who stayed are whole and right
-     * @param seconds until the last of them was
-     * @param originCopies what the origin sent, in sizes of the file
-     * @param duplicateShare of all bytes that honest nodes received
-     * @param fairness Jain's index of the rates of those who stayed: 1 if all are alike, 1/n if one has all
+     * @param whole whether all remaining nodes have the complete, correct file
+     * @param seconds the time until the last of them had it
+     * @param originCopies what the origin sent, in multiples of the file
+     * @param duplicateShare the share of duplicates among the bytes that honest nodes received
+     * @param fairness Jain's index of the remaining nodes' rates: 1 if all are equal, 1/n if one has all
      */
     public record Outcome(boolean whole, double seconds, double originCopies, double duplicateShare, double fairness) {}
 

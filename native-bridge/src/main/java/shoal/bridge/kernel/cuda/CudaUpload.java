@@ -67,7 +67,7 @@ final class CudaUpload {
                 thread.join();
                 break;
             } catch (InterruptedException again) {
-                interrupted = true; // the buffers must not be freed under the copy
+                interrupted = true; // The buffers must not be freed during the copy.
             }
         }
         if (interrupted) {

@@ -11,10 +11,10 @@ import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
 
 /**
- * What kernels want to know of a batch, in words on the device. For each token: its position; where its sequence's page numbers begin;
- * the same for the sliding window; where its slice's record begins; room for the last position that it sees. Then follow the place of
- * each slice's record, ids, wanted rows, and for each slice its record (see hybrid.cl) and page numbers. Where each part begins
- * depends on the counts alone.
+ * The description of a batch for the kernels, in words on the device. For each token: its position; where its
+ * sequence's page numbers begin; the same for the sliding window; where its slice's record begins; room for the last
+ * position that it sees. Then follow the place of each slice's record, ids, wanted rows, and for each slice its record
+ * (see hybrid.cl) and page numbers. Where each part begins depends on the counts alone.
  *
  * @param tokens that are computed
  * @param rows whose logits are wanted, all tokens if the program gives activations

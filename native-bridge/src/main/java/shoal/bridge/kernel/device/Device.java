@@ -6,8 +6,8 @@ import java.util.SequencedMap;
 import shoal.bridge.kernel.DeviceInfo;
 
 /**
- * One device with one queue, in which everything happens in the order it was asked for. One thread at a time. Every call throws
- * {@link DeviceException} if the driver refuses it.
+ * One device with one queue, in which everything happens in the order it was asked for. It is not thread-safe. Every
+ * call throws {@link DeviceException} if the driver refuses it.
  */
 public interface Device extends AutoCloseable {
     DeviceInfo info();
@@ -15,7 +15,7 @@ public interface Device extends AutoCloseable {
     /** Memory whose contents are undefined. bytes: 1 and more. */
     DeviceBuffer allocate(long bytes);
 
-    /** Bytes of this device that nobody holds, as far as the driver tells. */
+    /** Returns the device's free bytes, as far as the driver reports them. */
     long freeBytes();
 
     /** Bytes of all buffers that are open. */

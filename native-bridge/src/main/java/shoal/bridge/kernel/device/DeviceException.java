@@ -10,7 +10,7 @@ public final class DeviceException extends RuntimeException {
         this(message, false);
     }
 
-    /** @param lost whether nothing on that device can go on, in this process at least */
+    /** @param lost whether the device is unusable, at least in this process */
     public DeviceException(String message, boolean lost) {
         super(message);
         this.lost = lost;

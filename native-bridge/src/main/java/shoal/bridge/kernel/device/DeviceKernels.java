@@ -13,7 +13,10 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
-/** Kernels on one device, which this owns. Weights are uploaded when a stage is compiled, and freed when it is closed. */
+/**
+ * Kernels on one device, which this object owns. Weights are uploaded when a stage is compiled, and freed when it is
+ * closed.
+ */
 public final class DeviceKernels implements Kernels {
     private static final Set<GgmlType> TYPES = Collections.unmodifiableSet(EnumSet.of(
             GgmlType.F32,
@@ -95,7 +98,10 @@ public final class DeviceKernels implements Kernels {
         }
     }
 
-    /** Whose kernels multiply matrices of that type since a stage with one was compiled: the device's own, or the common ones. */
+    /**
+     * Names the kernels that multiply this type, vendor-specific or portable. The choice is made when the first stage
+     * with it is compiled.
+     */
     public String products(GgmlType type) {
         synchronized (device) {
             return products.of(type).name();
@@ -106,7 +112,7 @@ public final class DeviceKernels implements Kernels {
         return device.info();
     }
 
-    /** What a step that reads all weights can hope for: the best of a few copies of up to 256 MiB, of less where a CPU copies. */
+    /** Measures the bandwidth that bounds decode, as the best of a few copies of up to 256 MiB, or less on a CPU. */
     @Override
     public double copiedBytesPerSecond() {
         synchronized (device) {
@@ -149,7 +155,7 @@ public final class DeviceKernels implements Kernels {
         }
     }
 
-    /** Leaves the device's own kernels alone, in stages that are compiled from now on. */
+    /** Disables the vendor-specific kernels in stages that are compiled from now on. */
     public void useCommonProducts() {
         synchronized (device) {
             products.useCommonAlone();

@@ -5,8 +5,8 @@ import shoal.bridge.kernel.ActivationScale;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Activations on the device: rows of width F32 values, and on demand the same rows rounded to 8 bits, or to F16 or BF16. Grows, never
- * shrinks.
+ * Activations on the device: rows of width F32 values, and on demand the same rows rounded to 8 bits, or to F16 or
+ * BF16. The buffer only grows.
  */
 final class DeviceSlot implements DeviceResource {
     private static final int PART = 32;
@@ -37,7 +37,7 @@ final class DeviceSlot implements DeviceResource {
         return width;
     }
 
-    /** Makes room for so many rows; what they held is lost, and so is the rounded form. */
+    /** Makes room for this many rows, discarding their values and their rounded form. */
     DeviceBuffer overwrite(int rows) {
         forgetRounded();
         return values.reserve((long) rows * width * Float.BYTES);

@@ -13,7 +13,7 @@ public sealed interface KernelUnit {
     /** All of the source, its headers included. */
     String source();
 
-    /** The same for NVIDIA's compiler: behind it what only NVIDIA's GPUs do. */
+    /** Returns the source for NVIDIA's compiler, followed by the NVIDIA-specific kernels. */
     default String cudaSource() {
         return source();
     }

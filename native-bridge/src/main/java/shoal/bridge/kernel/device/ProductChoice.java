@@ -64,7 +64,7 @@ final class ProductChoice {
                 }
                 if (own != ProductKernels.COMMON && !isLookedAt(own, matrix)) {
                     continue; // The portable kernels multiply this matrix, so another one of its type may be a better
-                              // test.
+                    // test.
                 }
                 String difference = own == ProductKernels.COMMON ? null : difference(own, matrix, room);
                 chosen.put(type, difference == null ? own : ProductKernels.COMMON);

@@ -13,14 +13,14 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageProgram;
 
-/** What a program takes of a device, counted before anything is uploaded. */
+/** The device memory that a program needs, counted before anything is uploaded. */
 final class StagePlan {
     /** As portable.h has them. */
     private static final int MAX_HEAD = 512;
 
     private static final int MAX_EXPERTS = 1_024;
 
-    /** Positions and tokens that layers are given room for when as many as fit are taken. */
+    /** The positions and tokens for which room is left when as many layers as fit are offloaded. */
     private static final int ROOMY_POSITIONS = 4_096;
 
     private static final int ROOMY_TOKENS = 512;

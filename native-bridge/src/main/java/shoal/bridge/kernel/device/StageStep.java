@@ -33,7 +33,7 @@ sealed interface StageStep {
     /** As NormAndRound. */
     record AttendAndRound(Op.Attention attention, ActivationScale scale) implements StageStep {}
 
-    /** Two slots that are turned by the same angles, such as queries and keys. */
+    /** Two slots that are rotated by the same angles, such as queries and keys. */
     record RopeBoth(Op.Rope first, Op.Rope second) implements StageStep {}
 
     /** The steps of a program's body. */
@@ -117,7 +117,7 @@ sealed interface StageStep {
         return Optional.empty();
     }
 
-    /** Whether nobody reads a slot before it is overwritten. */
+    /** Returns whether no operation reads the slot before it is overwritten. */
     private static boolean isSpent(List<Op> all, int from, Slot slot, Slot output) {
         for (Op op : all.subList(from, all.size())) {
             OpUse use = OpUse.of(op);

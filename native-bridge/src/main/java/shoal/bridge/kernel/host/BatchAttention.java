@@ -8,7 +8,7 @@ import shoal.bridge.kernel.Op;
 
 /** Cuts a batch's attention into {@link AttentionBlock}s, and spreads them over a pool. */
 final class BatchAttention {
-    /** Queries that share a page of keys and values once it is in the cache, at most (but for one token's heads). */
+    /** Queries that share a page of keys and values once it is in the cache, at most (except for one token's heads). */
     private static final int QUERIES_TOGETHER = 36;
 
     /** One of attention's multiplications takes as long as so many of a quantised matrix. */

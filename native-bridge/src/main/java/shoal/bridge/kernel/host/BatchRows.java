@@ -6,7 +6,7 @@ import java.util.List;
 import shoal.bridge.kernel.PagedSequence;
 import shoal.bridge.kernel.StageBatch;
 
-/** Tells for each row of a running batch which token of which sequence it is. */
+/** Maps each row of a running batch to its sequence and position. */
 final class BatchRows {
     /** A slice, the row of its first token, and the state blocks that it writes. */
     record Placed(StageBatch.Slice slice, int firstRow, List<PagedSequence.StateRun<HostPages.Page>> runs) {

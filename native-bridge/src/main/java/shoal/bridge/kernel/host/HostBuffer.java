@@ -8,8 +8,8 @@ import shoal.bridge.kernel.Exponential;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * Activations: rows of width F32 values, and on demand the same rows quantised to 8 bits as {@link shoal.bridge.kernel.Kernels}
- * says. Grows, never shrinks.
+ * Activations: rows of width F32 values, and on demand the same rows quantised to 8 bits as
+ * {@link shoal.bridge.kernel.Kernels} says. The buffer only grows.
  */
 public final class HostBuffer {
     /** Values that share a scale. */
@@ -45,7 +45,7 @@ public final class HostBuffer {
         return width;
     }
 
-    /** Makes room for so many rows; what they held is lost, and so is the quantised form. */
+    /** Makes room for this many rows, discarding their values and their quantised form. */
     float[] overwrite(int rows) {
         forgetQuantised();
         int size = Math.multiplyExact(rows, width);
@@ -66,7 +66,7 @@ public final class HostBuffer {
         packedRows = 0;
     }
 
-    /** Says what the rows are to be quantised for next. A form for weights that want other scales is lost. */
+    /** Sets the weight type that the rows are quantised for next. A form with another kind of scale is discarded. */
     public ActivationScale scaleFor(GgmlType weights) {
         ActivationScale wanted = ActivationScale.of(weights);
         if (wanted != scale) {
@@ -102,8 +102,8 @@ public final class HostBuffer {
     }
 
     /**
-     * So many bytes outside the heap, aligned to 64, where operations keep these rows in a layout of their own ({@link #packed}). The
-     * buffer owns them; what they held is lost when more are asked for than before.
+     * Returns this many off-heap bytes, aligned to 64, where operations keep these rows in their own layout
+     * ({@link #packed}). The buffer owns them, and growing discards their content.
      */
     public MemorySegment room(long bytes) {
         if (room.byteSize() < bytes) {
@@ -113,7 +113,7 @@ public final class HostBuffer {
         return room;
     }
 
-    /** Says that the room holds that many rows in a layout, whatever stands for it. */
+    /** Records that the off-heap room holds this many rows in the layout that the object identifies. */
     public void packed(Object layout, int rows) {
         this.layout = layout;
         packedRows = rows;
@@ -153,7 +153,10 @@ public final class HostBuffer {
         }
     }
 
-    /** The largest magnitude of a block, or NaN. Bits of numbers without a sign are in the order of the numbers, and faster compared. */
+    /**
+     * Returns a block's largest magnitude, or NaN. Without the sign, floats order as their bits do, which compare
+     * faster.
+     */
     private static float magnitude(float[] values, int offset) {
         int a = 0;
         int b = 0;

@@ -10,7 +10,10 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
-/** CPU kernels: weights stay mapped, programs are interpreted operation by operation over one thread pool, which this owns. */
+/**
+ * CPU kernels: weights stay mapped, programs are interpreted operation by operation over one thread pool, which this
+ * object owns.
+ */
 public final class HostKernels implements Kernels {
     private final String name;
     private final HostOperations operations;

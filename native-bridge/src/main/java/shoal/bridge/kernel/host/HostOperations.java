@@ -9,8 +9,8 @@ public interface HostOperations {
     Set<GgmlType> types();
 
     /**
-     * Makes x ready for {@link #multiply} by w, in up to pieces pieces over the pool, before any thread multiplies. The usual is to
-     * quantise it if w is.
+     * Makes x ready for {@link #multiply} by w, in up to pieces pieces over the pool, before any thread multiplies.
+     * Usually that quantises x if w is quantised.
      */
     default void prepare(HostWeights w, HostBuffer x, int tokens, ComputePool pool, int pieces) {
         if (w.type().blockValues() > 1) {

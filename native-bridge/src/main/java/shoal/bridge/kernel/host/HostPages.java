@@ -11,8 +11,9 @@ import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 
 /**
- * The pages, or states, of all sequences of a stage, outside the heap. Sequences may share a page, which then nobody writes. Memory is taken and
- * given back in slabs of some pages; a few empty slabs are kept. Any thread.
+ * The pages, or states, of all sequences of a stage, outside the heap. Sequences may share a page, which is then
+ * read-only. Memory is taken and given back in slabs of some pages; a few empty slabs are kept. This class is
+ * thread-safe.
  */
 final class HostPages implements BlockPool<HostPages.Page> {
     private static final long SLAB_BYTES = 1 << 20;
@@ -129,7 +130,7 @@ final class HostPages implements BlockPool<HostPages.Page> {
         return slab.free.size() == slabPages;
     }
 
-    /** Keeps nothing from now on. Sequences that are still open have their pages until they close. */
+    /** Stops caching slabs. Open sequences keep their pages until they close. */
     synchronized void close() {
         closed = true;
         slabs.removeIf(slab -> {

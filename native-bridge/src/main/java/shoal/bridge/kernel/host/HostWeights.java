@@ -7,9 +7,9 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * A matrix left where it is mapped; the segment belongs to whoever opened the file.
+ * A matrix that stays where it is mapped. The file's owner owns the segment.
  *
- * @param arriving null if all bytes are there; else whoever reads rows calls {@link #await} first
+ * @param arriving null if all bytes are there; otherwise a reader must call {@link #await} first
  */
 public record HostWeights(
         GgmlType type,

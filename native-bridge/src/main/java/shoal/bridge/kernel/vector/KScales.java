@@ -56,7 +56,7 @@ final class KScales {
         IntVector top = header.rearrange(TOP).lanewise(VectorOperators.LSHR, 2).and(TOP_BITS);
         ByteVector bytes = lower.or(top).reinterpretAsBytes();
         if (WIDTH == LANES) {
-            // eight more than are meant: what lies behind is written later, or is room to spare
+            // This writes eight values too many, which are overwritten later or fall into spare room.
             FloatVector both = Lanes.group(bytes, 0)
                     .mul(FloatVector.broadcast(FLOATS, scale).blend(constant, UPPER_HALF));
             both.intoArray(to.scales, part);

@@ -44,8 +44,8 @@ final class Lanes {
     static final MemorySegment MEMORY = MemorySegment.NULL.reinterpret(Long.MAX_VALUE);
 
     /**
-     * The bits that an address can have. With {@code & ADDRESS} the compiler sees that an address, and one a little behind it, is within
-     * {@link #MEMORY}, and leaves the check out.
+     * The bits that an address can have. With {@code & ADDRESS} the compiler sees that an address, and one a little
+     * after it, is within {@link #MEMORY}, and leaves the check out.
      */
     static final long ADDRESS = (1L << 56) - 1;
 
@@ -138,7 +138,7 @@ final class Lanes {
         return FloatVector.fromMemorySegment(FLOATS, bytes, offset, ORDER);
     }
 
-    /** WIDTH whole numbers of 16 bits. */
+    /** Loads WIDTH 16-bit integers as floats. */
     static FloatVector floats(short[] numbers, int at) {
         return (FloatVector) ShortVector.fromArray(SHORTS, numbers, at).convertShape(VectorOperators.S2F, FLOATS, 0);
     }

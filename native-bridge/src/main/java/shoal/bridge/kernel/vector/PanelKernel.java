@@ -17,9 +17,9 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
 /**
- * Many tokens: {@link Panel panels} of {@link Panel#ROWS} rows are unpacked, a column's rows beside each other, which the second cache
- * holds while all tokens pass, {@link Tiles#TOKENS} at a time. Rows lie in lanes, so a block's products are added without any exchange
- * between lanes.
+ * The prefill kernel. It unpacks {@link Panel panels} of {@link Panel#ROWS} rows in column-major order, which stay in
+ * L2 while all tokens pass, {@link Tiles#TOKENS} at a time. Rows lie in lanes, so a block's products are added without
+ * any exchange between lanes.
  */
 final class PanelKernel {
     private static final int ROWS = Panel.ROWS;

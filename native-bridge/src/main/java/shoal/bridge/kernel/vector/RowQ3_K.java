@@ -9,7 +9,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q3_K}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q3_K}. */
 final class RowQ3_K implements RowLoop {
     private static final int BLOCK = 256;
     private static final int BLOCK_BYTES = 110;
@@ -64,7 +64,7 @@ final class RowQ3_K implements RowLoop {
     /** Four scales, of two blocks of 32: the lower halves of low's bytes, and bits 4 and 5 of top's; 32 is taken away. */
     private static void put(int low, int top, int[] pairs, int at) {
         int four = low & 0x0f0f_0f0f | top & 0x3030_3030;
-        // per byte without a carry: 6 bits less 32 are the same bits with the upper one turned over and spread
+        // This subtracts 32 from each byte without a carry, by flipping bit 5 and extending it as the sign.
         int turned = four ^ 0x2020_2020;
         int signed = turned | (turned & 0x2020_2020) << 1 | (turned & 0x2020_2020) << 2;
         pairs[at] = (short) signed;

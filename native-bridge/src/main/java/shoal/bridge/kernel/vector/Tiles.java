@@ -29,10 +29,10 @@ enum Tiles {
 
     static final int TOKENS = 8;
 
-    /** Bytes from one column, or pair of columns, to the next, and of each of the parts behind the levels. */
+    /** Bytes from one column, or pair of columns, to the next, and of each of the parts after the levels. */
     static final int STEP = TOKENS * Float.BYTES;
 
-    // Where parts begin, in bytes behind the levels.
+    // Where parts begin, in bytes after the levels.
     static final int SCALES = 0;
     static final int SUMS = STEP;
     static final int LOW = 2 * STEP;
@@ -82,7 +82,7 @@ enum Tiles {
 
     /** @return the scale */
     private static float quantise(float[] values, int from, ActivationScale scale, int[] levels) {
-        // bits of numbers without a sign are in the order of the numbers, and faster compared
+        // Without the sign, floats order as their bits do, which compare faster.
         IntVector bits = IntVector.zero(INTS);
         for (int i = 0; i < HostBuffer.BLOCK; i += WIDTH) {
             bits = FloatVector.fromArray(FLOATS, values, from + i)
@@ -98,7 +98,7 @@ enum Tiles {
         }
         float inverse = 127f / top;
         for (int i = 0; i < HostBuffer.BLOCK; i += WIDTH) {
-            // the level is in the lowest bits of the sum
+            // The level is in the lowest bits of the sum.
             FloatVector.fromArray(FLOATS, values, from + i)
                     .mul(inverse)
                     .add(Exponential.ROUND)

@@ -4,7 +4,7 @@ import shoal.bridge.kernel.host.HostBuffer;
 
 /** Pieces of rows, unpacked: value c of a row is scale * level, and constant * factor more where the type adds a constant. */
 final class UnpackedRows {
-    /** Scales and constants behind the last, so that a vector of 16 may be written where 8 are meant. */
+    /** Scales and constants after the last, so that a vector of 16 may be written where 8 are meant. */
     private static final int SPARE = 8;
 
     /** From one row's first level to the next row's. */

@@ -17,11 +17,12 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorSpecies;
 
 /**
- * Of Q4_K and Q5_K, whose blocks begin with two F16 and 12 bytes of scales and factors ({@link shoal.bridge.kernel.scalar.Q4_K}). A loop
- * over levels leaves per block 32 sums of 16 bits, and these 16 bytes as they are.
+ * The decode loop for Q4_K and Q5_K, whose blocks begin with two F16 and 12 bytes of scales and factors
+ * ({@link shoal.bridge.kernel.scalar.Q4_K}). A loop over levels leaves per block 32 sums of 16 bits, and these 16 bytes
+ * as they are.
  *
- * <p>Two parts share each byte, and a vector of 64 such bytes has four. So there are four vectors of products for a block, each with two
- * parts of which one is two behind the other. They are folded to one.
+ * <p>Two parts share each byte, and a vector of 64 such bytes has four. So there are four vectors of products for a
+ * block, each with two parts of which one is two behind the other. They are folded to one.
  */
 abstract class WideK extends WideRows {
     static final int HEADER_BYTES = 16;
@@ -46,7 +47,7 @@ abstract class WideK extends WideRows {
     private static final ShortVector LOWER_BITS = parts(part -> part < 4 ? 0x3f : 0x0f, part -> part < 4 ? 0x3f : 0x0f);
     private static final ShortVector UPPER_BITS = parts(part -> part < 4 ? 0 : 0x30, part -> part < 4 ? 0 : 0x30);
 
-    // What blocks have in common: both scales, both constants, again and again; and how these come to all lanes.
+    // What blocks have in common: both scales, both constants, repeated; and how these come to all lanes.
     private static final ShortVector COMMON = select(lane -> LANES * (lane >> 1 & 1) + (lane >> 2 & 1), 0, LANES);
     private static final IntVector SCALES =
             IntVector.fromArray(INTS, new int[] {0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1}, 0);
@@ -124,7 +125,7 @@ abstract class WideK extends WideRows {
                                 .lanewise(LSHR, UPPER_SHIFT)
                                 .and(UPPER_BITS))
                         .reinterpretAsInts();
-                // F16 to F32: as in WideRows
+                // This converts F16 to F32, as in WideRows.
                 IntVector half = COMMON.selectFrom(headA, headB)
                         .reinterpretAsInts()
                         .lanewise(ASHR, 3)

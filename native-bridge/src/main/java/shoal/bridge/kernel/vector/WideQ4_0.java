@@ -12,8 +12,9 @@ import jdk.incubator.vector.VectorMask;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /**
- * Of {@link shoal.bridge.kernel.scalar.Q4_0}. Four levels are one number of 16 bits and are never taken apart: shifted by four bits each
- * time, it is multiplied by an activation less 16 times the one before, and what is too much is gone from the sum of the four products.
+ * The decode loop for {@link shoal.bridge.kernel.scalar.Q4_0}. Four levels are one number of 16 bits and are never
+ * taken apart: shifted by four bits each time, it is multiplied by an activation less 16 times the one before, and what
+ * is too much is gone from the sum of the four products.
  */
 final class WideQ4_0 extends WideRows {
     private static final int BLOCK_BYTES = 18;

@@ -16,11 +16,12 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorSpecies;
 
 /**
- * Of {@link shoal.bridge.kernel.scalar.Q6_K}. Two levels of 6 bits are one number of 16 bits, as in {@link WideQ8_0}. A lane of 16 bits
- * adds eight products, which fit once 32 is taken away from each level: that is done with their sum.
+ * The decode loop for {@link shoal.bridge.kernel.scalar.Q6_K}. Two levels of 6 bits are one number of 16 bits, as in
+ * {@link WideQ8_0}. A lane of 16 bits adds eight products, which fit once 32 is taken away from each level: that is
+ * done with their sum.
  *
- * <p>A vector of products has parts k and 4 + k of a block, whose bits lie at the same places of either half. The four vectors are folded
- * to one.
+ * <p>A vector of products has parts k and 4 + k of a block, whose bits lie at the same places of either half. The four
+ * vectors are folded to one.
  */
 final class WideQ6_K extends WideRows {
     private static final int BLOCK_BYTES = 210;
@@ -153,7 +154,8 @@ final class WideQ6_K extends WideRows {
                                 .add(d.lanewise(ASHR, 16))
                                 .mul(pairs.lanewise(LSHL, OTHER_SIDE).lanewise(ASHR, 24)))
                         .convert(I2F, 0);
-                // F16 to F32: the exponent is 112 less, and that of infinite numbers would be a finite one's
+                // This converts F16 to F32. The exponent bias differs by 112, and infinity would otherwise become
+                // finite.
                 IntVector half = COMMON.selectFrom(lastA, lastB)
                         .reinterpretAsInts()
                         .lanewise(ASHR, 3)

@@ -12,8 +12,9 @@ import jdk.incubator.vector.VectorMask;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /**
- * Of {@link shoal.bridge.kernel.scalar.Q8_0}. Two levels of 8 bits, v and w, are one number n of 16 bits, 256 w + v, and are never taken
- * apart: v x + w y is n x + w (y - 256 x), whatever is lost above 16 bits. v is made positive for this by an addition of 128.
+ * The decode loop for {@link shoal.bridge.kernel.scalar.Q8_0}. Two levels of 8 bits, v and w, are one number n of 16
+ * bits, 256 w + v, and are never taken apart: v x + w y is n x + w (y - 256 x), whatever is lost above 16 bits. v is
+ * made positive for this by an addition of 128.
  */
 final class WideQ8_0 extends WideRows {
     private static final int BLOCK_BYTES = 34;

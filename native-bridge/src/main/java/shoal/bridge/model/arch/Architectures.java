@@ -19,7 +19,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
-/** The table of architectures, and the door to a {@link Stage}. */
+/** The table of architectures, and the factory of a {@link Stage}. */
 public final class Architectures {
     private static final List<Architecture> ALL = List.of(
             new LlamaArchitecture(),
@@ -98,7 +98,7 @@ public final class Architectures {
         return of(header).config(header);
     }
 
-    /** What its layers hand on and remember; a vocabulary file will do. */
+    /** Returns what the layers pass on and cache. A vocabulary file suffices. */
     public static ModelLayout layout(Gguf header) {
         return of(header).layout(config(header), MetadataKeys.of(header));
     }

@@ -49,7 +49,10 @@ final class Experts {
                 layer.delta));
     }
 
-    /** As DeepSeek V3 has them: dense layers first, then routed and shared experts. The defaults hold where a file has no key. */
+    /**
+     * Builds DeepSeek V3's scheme: dense layers first, then routed and shared experts. The defaults hold where a file
+     * has no key.
+     */
     static void afterDenseLayers(Layer layer, Routing.Score score, boolean normalise) {
         if (layer.index() < layer.metadata.bounded("leading_dense_block_count", 0, 0, LayerRange.MAX_LAYERS)) {
             layer.gated(Op.Gating.SILU);

@@ -16,7 +16,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
 
-/** Finds what a file holds beside its layers. No result depends on it, so what cannot be used is passed over. */
+/** Finds what a file holds beside its layers. No result depends on it, so what cannot be used is ignored. */
 record StageExtras(TensorSource source, ModelLayout layout, StageSettings settings) {
     private static final System.Logger LOG = System.getLogger(StageExtras.class.getName());
 

@@ -3,8 +3,8 @@ package shoal.bridge.model.sampling;
 import java.util.Arrays;
 
 /**
- * Tokens that may still be drawn, with their logits. Sorted lazily and no further than somebody looks: of a vocabulary of 150,000
- * mostly a few hundred matter.
+ * Tokens that may still be drawn, with their logits. They are sorted lazily and only as far as they are read, since
+ * usually a few hundred of 150,000 matter.
  */
 final class Candidates {
     private static final int FIRST_SORTED = 256;
@@ -35,7 +35,7 @@ final class Candidates {
         return count;
     }
 
-    /** Of the token at a place; the places before it are sorted, likeliest first. */
+    /** Returns the token at a place, after sorting all places up to it, likeliest first. */
     int id(int place) {
         sortTo(place + 1);
         return idOf(place);
@@ -45,7 +45,7 @@ final class Candidates {
         return logits[id(place)];
     }
 
-    /** In whatever order the tokens are now. */
+    /** Returns the token at a place in the current order, without sorting. */
     int idOf(int place) {
         return (int) keys[place] & 0x7fff_ffff;
     }

@@ -9,11 +9,11 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.wire.Sampling;
 
 /**
- * "Don't repeat yourself": a token that would go on with a repetition of what stands in the history becomes less likely, the more the
- * longer the repetition is. As llama.cpp's sampler "dry". Immutable.
+ * The DRY ("don't repeat yourself") penalty, as in llama.cpp. A token that would extend a repetition of the history
+ * becomes less likely, the more so the longer the repetition is. Instances are immutable.
  */
 final class DryPenalty {
-    /** log of the largest float: the penalty stays a number. */
+    /** The log of the largest float, which keeps the penalty finite. */
     private static final double MAX_LOG = 88.7228391;
 
     private static final int MAX_TAIL = 20;
@@ -80,7 +80,7 @@ final class DryPenalty {
         return breakers.getOrDefault(token, List.of()).stream().anyMatch(tail -> tail.length == 0);
     }
 
-    /** How many of the last tokens lie behind the last breaker. */
+    /** How many of the last tokens lie after the last breaker. */
     private int longestRepetition(TokenHistory history, int reach) {
         int last = history.size() - 1;
         for (int back = 0; back < reach; back++) {
@@ -113,7 +113,7 @@ final class DryPenalty {
         int last = history.size() - 1;
         int[] z = new int[reach];
         int left = 0;
-        int right = 0; // [left, right) equals the beginning
+        int right = 0; // The range [left, right) matches the start.
         for (int k = 1; k < reach; k++) {
             int length = k < right ? Math.min(z[k - left], right - k) : 0;
             while (k + length < reach && history.get(last - length) == history.get(last - k - length)) {

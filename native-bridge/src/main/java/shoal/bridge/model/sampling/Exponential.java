@@ -13,7 +13,7 @@ final class Exponential {
     private static final double STEPS_PER_UNIT = 1.4426950408889634 * STEPS;
     private static final double STEP_HIGH = 6.93147180369123816490e-01 / STEPS; // It has 32 bits: k times it is exact.
     private static final double STEP_LOW = 1.90821492927058770002e-10 / STEPS;
-    private static final double SMALLEST = -708; // below it 0, which no sum of ours can tell from the truth
+    private static final double SMALLEST = -708; // Below this the result is 0, which changes no sum here.
 
     /** Adding it leaves the nearest integer in the lowest bits. */
     private static final double ROUND = 0x1.8p52;

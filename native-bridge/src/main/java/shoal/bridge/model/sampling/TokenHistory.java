@@ -2,7 +2,7 @@ package shoal.bridge.model.sampling;
 
 import java.util.Arrays;
 
-/** The tokens of a sequence so far: a prompt, and what was generated behind it. One thread at a time. */
+/** The tokens of a sequence so far: a prompt, and what was generated after it. This class is not thread-safe. */
 public final class TokenHistory {
     private int[] tokens;
     private int size;

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
 
 /**
- * Byte pairs as GPT-2 has them: a text is cut into words ({@link PreTokenizer}), a word into bytes, each written as one printable
- * character, and neighbours are joined in the order of the merges, leftmost first among equals. Any text comes back from its tokens
- * byte for byte where the vocabulary has all 256 bytes.
+ * GPT-2's byte-level BPE: a text is cut into words ({@link PreTokenizer}), a word into bytes, each written as one
+ * printable character, and neighbours are joined in the order of the merges, leftmost first among equals. Decoding is
+ * lossless if the vocabulary has all 256 bytes.
  */
 final class BpeTokenizer implements FragmentTokenizer {
     /** The character that stands for each byte: itself where it prints, else one from U+0100 on (GPT-2's encoder.py). */
@@ -81,7 +81,8 @@ final class BpeTokenizer implements FragmentTokenizer {
         for (int i = count == 0 ? -1 : 0; i >= 0; i = next[i]) {
             if (pieces[i] < vocabulary.size() && !reserved.test(pieces[i])) {
                 ids.add(pieces[i]);
-            } else { // reserved, or of merges alone: its bytes; one that is no token is lost (as in llama.cpp)
+            } else { // A reserved or merge-only piece falls back to its bytes. As in llama.cpp, a byte without a token
+                     // is lost.
                 int end = next[i] < 0 ? count : next[i];
                 for (int j = i; j < end; j++) {
                     int one = pieceOfByte[bytes[j] & 0xff];

@@ -3,9 +3,10 @@ package shoal.bridge.model.text;
 import java.util.List;
 
 /**
- * Tells a reply's thoughts from its answer, as it comes. gpt-oss writes messages to channels (OpenAI's harmony format): thoughts to
- * analysis, the answer to final, and to commentary what it says before it calls a tool. A call stays as the model wrote it, from its
- * channel on. Other models' replies are answers as a whole. One reply, one thread.
+ * Separates a reply's reasoning from its answer, as it streams. gpt-oss writes messages to channels (OpenAI's harmony
+ * format): thoughts to analysis, the answer to final, and to commentary what it says before it calls a tool. A call
+ * stays as the model wrote it, from its channel on. Other models' replies are answers as a whole. An instance serves
+ * one reply on one thread.
  */
 public final class Channels {
     private static final String CHANNEL = "<|channel|>";
@@ -24,17 +25,17 @@ public final class Channels {
 
     private Place place = Place.BEGINNING;
 
-    /** What can't be told yet: all of a head, or what may become a mark. */
+    /** The text that cannot be emitted yet: a whole header, or what may become a mark. */
     private String held = "";
 
-    /** What came; one of them is empty, or both. */
+    /** The emitted text. At least one of the two parts is empty. */
     public record Words(String answer, String thought) {
         public boolean isEmpty() {
             return answer.isEmpty() && thought.isEmpty();
         }
     }
 
-    /** What can be told now that this piece of the reply has come. */
+    /** Takes the next piece of the reply, and returns what can be emitted now. */
     public Words next(String piece) {
         held += piece;
         var answer = new StringBuilder();
@@ -52,7 +53,7 @@ public final class Channels {
         return place == Place.THOUGHT ? new Words("", rest) : new Words(rest, "");
     }
 
-    /** @return whether it came to another place, where what is held may say more */
+    /** @return whether the state changed, so that the held text must be examined again */
     private boolean step(StringBuilder answer, StringBuilder thought) {
         switch (place) {
             case BEGINNING -> {

@@ -15,8 +15,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
 /**
- * Makes the prompt of a conversation with the template that comes with the model (key tokenizer.chat_template). Immutable; any number
- * of threads.
+ * Makes the prompt of a conversation with the template that comes with the model (key tokenizer.chat_template).
+ * Instances are immutable and thread-safe.
  */
 public final class ChatTemplate {
     private static final List<String> SPECIAL = List.of("bos", "eos", "unknown", "seperator", "padding", "cls", "mask");
@@ -77,7 +77,10 @@ public final class ChatTemplate {
         return new ChatTemplate(source, null, Map.of());
     }
 
-    /** What of a reply goes into the conversation: all but the thoughts that its {@link Channels} tell, which gpt-oss' template refuses there. */
+    /**
+     * Returns the part of a reply that goes into the conversation. That excludes the reasoning in its {@link Channels},
+     * which gpt-oss' template rejects there.
+     */
     public static String content(String reply) {
         var channels = new Channels();
         return channels.next(reply).answer() + channels.end().answer();
@@ -130,7 +133,7 @@ public final class ChatTemplate {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** At this time; the other method's words hold. */
+    /** Renders at the current time, and otherwise as the other overload does. */
     public String render(
             List<?> messages,
             @Nullable List<?> tools,
@@ -140,11 +143,13 @@ public final class ChatTemplate {
     }
 
     /**
-     * The prompt. Messages, tools and extra are made of nulls, texts, numbers, truth values, lists and maps with texts as keys, as a
-     * JSON reader gives them; the order of maps shows.
-     * @param extra further variables, before which the special tokens and "documents" stand back
+     * The prompt. Messages, tools and extra are made of nulls, texts, numbers, truth values, lists and maps with texts
+     * as keys, as a JSON reader gives them; the order of maps matters.
+     *
+     * @param extra further variables, which override the special tokens and "documents"
      * @param now the date that templates print
-     * @throws TemplateException if the template fails, or refuses the conversation (then {@link TemplateException#raisedByTemplate})
+     * @throws TemplateException if the template fails, or refuses the conversation (then
+     *     {@link TemplateException#raisedByTemplate})
      */
     public String render(
             List<?> messages,

@@ -7,8 +7,8 @@ import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Tokens to text as they come: holds back the bytes of an unfinished character. Bytes that are no UTF-8 become U+FFFD. One
- * generation, one thread.
+ * Converts tokens to text as they stream, and holds back the bytes of an unfinished character. Invalid UTF-8 becomes
+ * U+FFFD. An instance serves one generation on one thread.
  */
 public final class Detokenizer {
     private final Tokenizer tokenizer;

@@ -30,7 +30,8 @@ final class Segmenter {
     private static final class Trie {
         final Map<Character, Trie> children = new HashMap<>();
 
-        @Nullable AddedToken token;
+        @Nullable
+        AddedToken token;
 
         int length;
 
@@ -83,7 +84,7 @@ final class Segmenter {
         return fragments;
     }
 
-    /** Adds the leftmost-longest matches to the fragments, and hands on the runs of text between them in order. */
+    /** Adds the leftmost-longest matches to the fragments, and passes on the runs of text between them in order. */
     private void cut(
             String text, Trie tokens, boolean parseSpecial, List<Fragment> fragments, Consumer<String> between) {
         int done = 0;

@@ -31,7 +31,7 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
     private static MergeTable ranks(int[] pairs) {
         var table = new MergeTable(pairs.length / 2);
         for (int rank = 0; rank < pairs.length / 2; rank++) {
-            table.add(pairs[2 * rank], pairs[2 * rank + 1], rank, -1); // the result is looked up by its text
+            table.add(pairs[2 * rank], pairs[2 * rank + 1], rank, -1); // The merged token is looked up by its text.
         }
         return table;
     }
@@ -71,7 +71,7 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
     private void encodeStretch(String text, IntPredicate reserved, Ids ids) {
         int count = text.codePointCount(0, text.length());
         int[] start = new int[count];
-        int[] end = new int[count]; // end == start: joined to its left neighbour
+        int[] end = new int[count]; // If end equals start, the symbol was merged into its left neighbour.
         int[] previous = new int[count];
         int[] next = new int[count];
         for (int i = 0, at = 0; i < count; i++) {

@@ -4,8 +4,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ends a text before any of some texts. Holds back what may be the beginning of one, so that no part of it is ever shown. One
- * generation, one thread.
+ * Ends a text before any stop string. It holds back text that may begin one, so no part of it is ever shown. An
+ * instance serves one generation on one thread.
  */
 public final class StopTexts {
     private final List<String> stops;

@@ -16,7 +16,7 @@ import shoal.verticles.web.WebResponse;
 
 /** The partial download of a file whose size and hash the hub has listed. */
 final class BlobTarget implements ResumableDownload.Target {
-    /** A smaller file is there before anybody could read its bar. */
+    /** A smaller file arrives before its progress bar could be read. */
     private static final long SHOWN_FROM_BYTES = 1 << 20;
 
     private final HubFile file;

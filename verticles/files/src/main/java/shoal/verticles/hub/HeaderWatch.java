@@ -15,8 +15,8 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * Reads a GGUF file's header while the file arrives, and warns once if Shoal cannot run the model. The download goes on, because such a
- * file can still be inspected, shared, or run by another program.
+ * Reads a GGUF file's header while the file arrives, and warns once if Shoal cannot run the model. The download
+ * continues, because such a file can still be inspected, shared, or run by another program.
  */
 public final class HeaderWatch {
     /** Most headers have arrived by then, and a smaller file is whole before a warning could help. */

@@ -16,7 +16,7 @@ import shoal.codec.base.WebAddress;
  * @param repository {@code OWNER/REPO}
  * @param revision a branch, tag, commit or {@code refs/pr/N}
  * @param path a file or folder in the repository; empty for its root
- * @param tag what stood behind the colon: a quantisation or a file's name; may be empty
+ * @param tag the text after the colon: a quantisation or a file's name; may be empty
  */
 record HubAddress(String repository, String revision, String path, String tag) {
     private static final String NAME = "\\w[\\w.-]{0,95}";
@@ -25,7 +25,7 @@ record HubAddress(String repository, String revision, String path, String tag) {
     private static final Pattern PARTS = Pattern.compile("(?<repository>" + NAME + "/" + NAME + ")"
             + "(?:(?:@|/(?:tree|blob|resolve|raw|commit)/)(?<revision>refs/(?:pr|convert)/[^/:]+|[^/:]+))?"
             + "(?:/(?<path>[^:]*))?(?::(?<tag>.*))?");
-    /** Query and fragment, up to a tag that was typed behind a copied address. */
+    /** Query and fragment, up to a tag that was typed after a copied address. */
     private static final Pattern QUERY = Pattern.compile("[?#].*?(?=(:[\\w.-]+)?$)");
 
     private static final Pattern FILE_IN_QUERY = Pattern.compile("[?&]show_file_info=([^&#]+)");

@@ -50,7 +50,8 @@ final class HubSettings {
     }
 
     /** The variable that forbids requests, or null if they are allowed. */
-    @Nullable String offlineVariable() {
+    @Nullable
+    String offlineVariable() {
         String variable = first("HF_HUB_OFFLINE").isEmpty() ? "TRANSFORMERS_OFFLINE" : "HF_HUB_OFFLINE";
         return isTrue(variable) ? variable : null;
     }
@@ -92,7 +93,7 @@ final class HubSettings {
                 return new WebClient(environment, Tokens.NONE.with(origin, token()));
             }
         } catch (URISyntaxException malformed) {
-            // The message below covers this too.
+            // The message below covers this case too.
         }
         throw new MalformedException("HF_ENDPOINT is '" + WebAddress.shown(endpoint())
                 + "'. Set it to an address that begins with https://, or unset it.");

@@ -119,7 +119,7 @@ final class HubSnapshot implements ModelSource {
     }
 
     private void download(HubClient hub, HubFile file) throws IOException {
-        if (!cache.linkIfCached(commit, file)) { // The lock's last holder may have brought it.
+        if (!cache.linkIfCached(commit, file)) { // The lock's last holder may have downloaded it.
             Files.createDirectories(Objects.requireNonNull(cache.partial(file).getParent()));
             Path earlier = GgufChoice.isGguf(file.path()) ? copies.earlierVersion(address, file) : null;
             if (earlier != null) {

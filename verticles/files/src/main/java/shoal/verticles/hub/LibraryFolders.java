@@ -85,7 +85,7 @@ record LibraryFolders(Map<String, String> environment) {
                     found.add(folder.toRealPath());
                 }
             } catch (IOException | InvalidPathException | ProfileException unreachable) {
-                // A place that this user cannot reach holds nothing for them.
+                // A folder that this user cannot read counts as absent.
             }
         }
         return List.copyOf(found);

@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.Profile;
 
-/** The models that Hugging Face's clients, Ollama, LM Studio and llama.cpp have downloaded. It only reads their folders. Blocking. */
+/**
+ * The models that Hugging Face's clients, Ollama, LM Studio and llama.cpp have downloaded. It only reads their folders.
+ * All methods block.
+ */
 public final class ModelLibraries {
     private static final String REPOSITORY = "models--";
 

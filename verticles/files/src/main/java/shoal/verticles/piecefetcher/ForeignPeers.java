@@ -92,7 +92,7 @@ final class ForeignPeers implements ForeignSources {
         });
     }
 
-    /** The download has banned it. On the fetch's context. */
+    /** Drops a peer that the download has banned. It runs on the fetch's context. */
     void drop(Source source, String why) {
         ForeignPeer peer = Objects.requireNonNull(source.foreign);
         peer.drop(why, source.nextTryNanos);

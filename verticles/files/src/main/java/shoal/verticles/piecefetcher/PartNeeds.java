@@ -18,7 +18,10 @@ import shoal.codec.swarm.Bitfield;
 import shoal.verticles.bus.Local;
 import shoal.verticles.store.StoredFile;
 
-/** Which pieces a part of a file needs, as far as what is here tells: of a model, the header says where the layers lie. Blocking. */
+/**
+ * Determines the pieces that a part of a file needs, as far as the data so far shows. A model's header gives the places
+ * of its layers. All methods block.
+ */
 final class PartNeeds {
     private static final long FIRST_BYTES = 256 << 10;
 

@@ -21,19 +21,19 @@ import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.WebClient;
 
 /**
- * Speaks for a {@link WebServer} as a peer would, until the first failure: it has the whole file if the server gives ranges of a file
- * of that size. What comes is verified as from anybody. Each request runs on a virtual thread, where an interrupt closes the socket.
- * Safe for several threads.
+ * Adapts a {@link WebServer} to behave like a peer, until its first failure. It has the whole file if the server
+ * supports ranges on a file of that size, and its data is verified like any peer's. Each request runs on a virtual
+ * thread, where an interrupt closes the socket. This class is thread-safe.
  */
 final class WebSeed {
     private static final long MAX_PAUSE_SECONDS = 86_400;
 
-    /** Called on the threads of requests; must not block. */
+    /** These callbacks run on the requests' threads, and must not block. */
     interface Listener {
         void heard(WebSeed seed, Frame frame);
 
         /**
-         * @param forLong whether it will not be better soon
+         * @param forLong whether the failure is likely to last
          * @param pause that the server asks for; may be zero
          */
         void failed(WebSeed seed, String why, boolean forLong, Duration pause);
@@ -56,7 +56,7 @@ final class WebSeed {
         this.listener = listener;
     }
 
-    /** Takes what a fetch says to a peer. */
+    /** Handles a frame that the fetch would send to a peer. */
     synchronized void send(Frame frame) {
         if (closed) {
             return;
@@ -88,7 +88,7 @@ final class WebSeed {
                         ErrorCode.NOT_FOUND, "there is no .torrent beside it; fetch takes one by --torrent"));
     }
 
-    /** Asks for one byte: the answer tells the file's size, and whether ranges are given. */
+    /** Requests one byte. The response shows the file's size, and whether ranges are supported. */
     private Frame probe(Hash256 root) throws IOException {
         server.range(metainfo(), 0, 1);
         return new Frame.Holding(

@@ -1,4 +1,4 @@
-/** Gets files into the store, from whoever has them. */
+/** Downloads files into the store, from any source that has them. */
 @NullMarked
 package shoal.verticles.piecefetcher;
 

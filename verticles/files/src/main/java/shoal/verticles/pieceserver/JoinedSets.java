@@ -23,8 +23,9 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Seeds each complete split set ({@code name-00001-of-00003.gguf}) also as one file, {@code name.gguf}. Coordinators and nodes then
- * treat it as any unsplit model, wherever its parts were cut. On the verticle's context, except for {@link #read}.
+ * Seeds each complete split set ({@code name-00001-of-00003.gguf}) also as one file, {@code name.gguf}. Coordinators
+ * and nodes then treat it as any unsplit model, wherever its parts were cut. It runs on the verticle's context, except
+ * for {@link #read}.
  */
 final class JoinedSets {
     private static final Logger LOG = LoggerFactory.getLogger(JoinedSets.class);
@@ -68,7 +69,7 @@ final class JoinedSets {
                 .mapEmpty();
     }
 
-    /** Reads blocks of a joined file, or else of a file in the store. On a worker. */
+    /** Reads blocks of a joined file, or else of a file in the store. It runs on a worker. */
     void read(Hash256 piecesRoot, long firstBlock, int blockCount, ByteBuffer target) throws IOException {
         for (Joined known : joined.values()) {
             if (known.metainfo().piecesRoot().equals(piecesRoot)) {

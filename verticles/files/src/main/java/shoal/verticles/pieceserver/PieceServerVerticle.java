@@ -20,9 +20,9 @@ import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 
 /**
- * Hands out what the store has, whole files and the verified pieces of partial ones, and tells the DHT. Files that are put into
- * the seed directory or the shards directory while it runs are hashed and seeded too. Its start is over when the files that are
- * there at first are seeded, or after a while, when there is much to hash.
+ * Serves the store's complete files and the verified pieces of partial ones, and announces them in the DHT. Files that
+ * appear in the seed or shards directory while it runs are hashed and seeded too. Its start completes when the initial
+ * files are seeded, or after a timeout if there is much to hash.
  */
 public final class PieceServerVerticle extends VerticleBase {
     private static final long START_PATIENCE_MILLIS = 10_000;
@@ -42,7 +42,11 @@ public final class PieceServerVerticle extends VerticleBase {
         this(endpoint, store, bus, profile, directories(store, profile), List.of());
     }
 
-    /** Looks into no directory. @param files handed out where they lie, beside what the store has; a changed one under its new hash */
+    /**
+     * Creates a server that watches no directory.
+     *
+     * @param files further files that are served in place; a changed one is served under its new hash
+     */
     public PieceServerVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
         this(endpoint, store, bus, profile, Set.of(), files);
     }
@@ -92,13 +96,15 @@ public final class PieceServerVerticle extends VerticleBase {
         return started.future();
     }
 
-    /** Bytes of pieces that were sent since the start. For any thread. */
+    /** Returns the piece bytes sent since the start. Any thread may call this. */
     public long sentBytes() {
         Uploads sending = uploads;
         return sending == null ? 0 : sending.sentBytes();
     }
 
-    /** Succeeds as soon as nobody fetches from here, or after so long. For any thread, once it is deployed. */
+    /**
+     * Succeeds as soon as no peer fetches from here, or after the timeout. Any thread may call this after deployment.
+     */
     public Future<?> untilAlone(long mostMillis) {
         Uploads sending = Objects.requireNonNull(uploads);
         Promise<Void> over = Promise.promise();
@@ -115,8 +121,8 @@ public final class PieceServerVerticle extends VerticleBase {
     }
 
     /**
-     * Takes leave of those who fetch from here: a stream that is given up is told until it is heard, the end of a connection only once,
-     * and who misses that waits for an answer for as long as a connection may be silent.
+     * Resets the downloaders' streams before closing. QUIC retransmits a reset but sends a connection's close only
+     * once, and a peer that missed it would wait for the idle timeout.
      */
     @Override
     public Future<?> stop() {

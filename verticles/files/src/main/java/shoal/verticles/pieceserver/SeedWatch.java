@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.store.GgufListing;
 
 /**
- * The {@code .gguf} files of some directories, and some files of any name, looked at again and again: which have come to rest, and
- * which are gone. A file that is still being copied has no mark of it, so one counts as whole when its size and time have not moved
- * for some looks. Blocking; one thread at a time.
+ * Polls the {@code .gguf} files of some directories, and some single files, and reports which have settled and which
+ * are gone. Nothing marks a file that is still being copied, so it counts as complete once its size and time are
+ * unchanged for some scans. All methods block, and the class is not thread-safe.
  */
 final class SeedWatch {
-    /** Looks without a change after which a file counts as whole. */
+    /** The number of scans without a change after which a file counts as complete. */
     static final int STILL_LOOKS = 3;
 
     private static final Seen NEVER = new Seen(-1, FileTime.fromMillis(0), "", 0, false, false);
@@ -33,11 +33,11 @@ final class SeedWatch {
     private Map<Path, String> skipped = Map.of();
 
     /**
-     * A file at the last look.
+     * A file at the last scan.
      *
-     * @param still looks since it changed
-     * @param told whether it has been told as it is now
-     * @param known whether it has been told in any form
+     * @param still the scans since it changed
+     * @param told whether it was reported in its current state
+     * @param known whether it was ever reported
      */
     private record Seen(long size, FileTime modified, String key, int still, boolean told, boolean known) {
         boolean isSame(BasicFileAttributes now) {
@@ -51,10 +51,10 @@ final class SeedWatch {
     }
 
     /**
-     * What a look found.
+     * The result of a scan.
      *
-     * @param settled files that have just come to rest, new ones or changed ones, by name
-     * @param gone files that were told as settled and are not there any more
+     * @param settled new or changed files that have just settled, sorted by name
+     * @param gone files that were reported as settled and have vanished
      */
     record Change(List<Path> settled, List<Path> gone) {}
 
@@ -62,7 +62,7 @@ final class SeedWatch {
      * @param directories watched without their subfolders
      * @param files watched where they lie
      * @param tree the seed directory, watched with its subfolders
-     * @param notes is told once about each entry of the tree that is left out
+     * @param notes receives one note for each entry of the tree that is left out
      */
     SeedWatch(List<Path> directories, List<Path> files, @Nullable Path tree, Consumer<String> notes) {
         this.tree = tree;
@@ -71,7 +71,7 @@ final class SeedWatch {
         this.files = files;
     }
 
-    /** At the start: what is there now counts as settled. */
+    /** Does the first scan, in which every file counts as settled. */
     Change first() {
         return look(0);
     }
@@ -80,7 +80,7 @@ final class SeedWatch {
         return look(STILL_LOOKS);
     }
 
-    /** Forgets a file, so that it is told as settled again. */
+    /** Forgets a file, so that it is reported as settled again. */
     void forget(Path file) {
         seen.remove(file);
     }
@@ -155,7 +155,7 @@ final class SeedWatch {
             if (attributes.isRegularFile()) {
                 found.put(file, attributes);
             }
-        } catch (IOException vanished) { // or a link that leads nowhere
+        } catch (IOException vanished) { // The file vanished, or is a dangling link.
             return; // it may come back
         }
     }

@@ -18,17 +18,23 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.store.StoredFile;
 
-/** A file that is handed out, as far as it is here and under all its names, and who wants to be told of more of it. On the verticle's context. */
+/**
+ * A served file, complete or partial, with all its names and the peers that follow its progress. It is used on the
+ * verticle's context.
+ */
 final class Seeded {
     private static final int MAX_PLACED_TOLD = 1024;
 
     final Metainfo metainfo;
-    /** Of a whole file; what it is called while it comes may not be its name. */
+    /** The names of a complete file. A partial file's name may be temporary. */
     final Set<Metainfo> names = new LinkedHashSet<>();
 
     final BitSet verified = new BitSet();
-    /** Whom it gave what first; null for what this process fetched itself, which it trades like everybody. */
-    @Nullable FirstCopies firstCopies;
+    /**
+     * The placement of first copies. It is null for a file that this process fetched, which it trades like any peer.
+     */
+    @Nullable
+    FirstCopies firstCopies;
 
     final Set<Session> followers = new LinkedHashSet<>();
 
@@ -50,7 +56,7 @@ final class Seeded {
         return all.anyMatch(name -> name.infoHash().hash().equals(infoHash));
     }
 
-    /** A piece is here; followers that don't know it yet are told. */
+    /** Adds a piece, and announces it to the followers that do not know it yet. */
     void add(int piece) {
         if (!verified.get(piece)) {
             verified.set(piece);
@@ -58,7 +64,7 @@ final class Seeded {
         }
     }
 
-    /** Takes in who wants to be told of more; all get to know each other. */
+    /** Adds a follower, and introduces all followers to each other. */
     void follow(Session session) {
         if (!followers.add(session)) {
             return;
@@ -87,7 +93,10 @@ final class Seeded {
         }
     }
 
-    /** Says whether the requester may have these pieces now; if so they are placed with it, where others can ask it. */
+    /**
+     * Returns whether the requester may have these pieces now. If so, they count as placed with it, provided that
+     * others can reach it.
+     */
     boolean give(Session to, int firstPiece, int count, long nowNanos) {
         if (firstCopies == null) {
             return true;
@@ -106,7 +115,7 @@ final class Seeded {
         return true;
     }
 
-    /** A requester has these pieces now; of no use where nobody can ask it. */
+    /** Records a requester's pieces, which matters only if others can reach it. */
     void told(Session by, int firstPiece, int count) {
         boolean inFile = count > 0 && firstPiece <= metainfo.pieces().count() - count;
         if (firstCopies != null && by.contact() != null && inFile) {
@@ -136,7 +145,7 @@ final class Seeded {
         return metainfo.pieces().sizeOfBlocks(firstBlock, blockCount);
     }
 
-    /** @param asked an info-hash, whose name is told, or the pieces root, which has none */
+    /** @param asked an info-hash, whose name is returned, or the pieces root, which has none */
     Frame.Metadata metadata(Hash256 asked) {
         Metainfo named = names.stream()
                 .filter(name -> name.infoHash().hash().equals(asked))

@@ -1,4 +1,4 @@
-/** Hands out what the store has: file lists, metadata, pieces; watches the directories that files are put in. */
+/** Serves the store's file lists, metadata and pieces, and watches the seed directories. */
 @NullMarked
 package shoal.verticles.pieceserver;
 

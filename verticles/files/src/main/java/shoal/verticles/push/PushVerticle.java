@@ -15,7 +15,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 
-/** Takes files from those who may push, verifies every piece, and puts whole files into the seed directory. */
+/** Accepts uploads from allowed keys, verifies every piece, and puts whole files into the seed directory. */
 public final class PushVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PushVerticle.class);
 

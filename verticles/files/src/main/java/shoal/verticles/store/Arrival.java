@@ -5,14 +5,14 @@ import java.nio.file.Path;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * A file of the store that is still coming: whoever needs some of its bytes waits here until their pieces are verified. What it
- * waits for can be asked for first. Safe for several threads; waiting blocks, so it is for virtual threads.
+ * A stored file that is still downloading. A reader waits here until the pieces of its bytes are verified, and those
+ * pieces can be prioritised. This class is thread-safe. Waiting blocks, so use it from virtual threads.
  */
 public final class Arrival {
-    /** Asked for ahead of what is waited for: who waits reads on in the file's order. */
+    /** This much is prioritised beyond the awaited bytes, since a reader continues in file order. */
     private static final long AHEAD_BYTES = 32L << 20;
 
-    /** Is told which pieces are waited for, on the waiting thread. */
+    /** Receives the pieces that a reader waits for, on the waiting thread. */
     @FunctionalInterface
     public interface Wish {
         void first(int firstPiece, int pieceCount);
@@ -51,7 +51,7 @@ public final class Arrival {
         }
     }
 
-    /** Nobody brings the rest: all who wait, and will wait, for bytes that are not here get this reason. */
+    /** Fails all current and future waits for missing bytes with this reason, since the rest will not arrive. */
     public void fail(String reason) {
         synchronized (entry) {
             failure = reason;

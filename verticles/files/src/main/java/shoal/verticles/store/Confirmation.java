@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.Optional;
 import shoal.codec.metainfo.Metainfo;
 
-/** Turns a provisional file, whose pieces only SHA-1 vouches for, into a file with a v2 tree. Blocking. */
+/** Turns a provisional file, whose pieces only SHA-1 vouches for, into a file with a v2 tree. All methods block. */
 public final class Confirmation {
     private Confirmation() {}
 
@@ -56,7 +56,7 @@ public final class Confirmation {
         return copy;
     }
 
-    /** The whole file at this place, if it is the one that a provisional file would become. It is taken up by the store. */
+    /** The whole file at this place, if it is the one that a provisional file would become. The store adopts it. */
     public static Optional<StoredFile> adoptIfSame(ShardStore store, Metainfo standIn, Path place) throws IOException {
         Metainfo.Provisional provisional = Objects.requireNonNull(standIn.provisional());
         if (!Files.isRegularFile(place) || Files.size(place) != provisional.length()) {

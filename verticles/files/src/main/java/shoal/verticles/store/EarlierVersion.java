@@ -22,8 +22,9 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * Builds pieces of a model from another version of it. A changed header shifts all tensors, so that no piece is where it was: each
- * piece is assembled from the tensors that it covers, and the store keeps it if its hash is right. Blocking.
+ * Builds pieces of a model from another version of it. A changed header shifts all tensors, so that no piece is where
+ * it was: each piece is assembled from the tensors that it covers, and the store keeps it if its hash is right. All
+ * methods block.
  */
 final class EarlierVersion {
     private static final Logger LOG = LoggerFactory.getLogger(EarlierVersion.class);

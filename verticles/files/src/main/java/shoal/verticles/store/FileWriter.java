@@ -14,24 +14,24 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import shoal.bridge.model.ModelFile;
 
-/** Files that appear whole or not at all, and the space they need. */
+/** Writes files atomically, and checks the space that they need. */
 public final class FileWriter {
     private FileWriter() {}
 
-    /** Makes what was renamed or created in a directory last through a power cut, where the system can. */
+    /** Makes renames and new files in a directory survive a power cut, where the system supports that. */
     static void syncDirectory(Path directory) {
         try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
             channel.force(true);
         } catch (IOException notPossibleHere) {
-            // Windows does not open directories; the rename itself is journalled there
+            // Windows cannot open directories, but journals the rename itself.
         }
     }
 
     /**
-     * Waits until all that was written to a file is on disk. Through a channel of its own: a thread that is interrupted while it reads
-     * or writes closes the one that it uses, also for all others, and that happens to workers whenever a process ends.
+     * Waits until all data written to a file is on disk. It uses its own channel, because an interrupted thread closes
+     * the channel that it shares with others, and workers are interrupted whenever a process ends.
      *
-     * @param withTimes whether the file's times must be there too
+     * @param withTimes whether the file's times must be durable too
      */
     static void force(Path file, boolean withTimes) throws IOException {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
@@ -82,7 +82,11 @@ public final class FileWriter {
         }
     }
 
-    /** A small file, by way of a temporary one beside it. @param durable whether to wait until it is on disk */
+    /**
+     * Writes a small file through a temporary one beside it.
+     *
+     * @param durable whether to wait until it is on disk
+     */
     public static void writeAtomically(Path target, ByteBuffer bytes, boolean durable) throws IOException {
         requireReplaceable(target);
         Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
@@ -136,12 +140,16 @@ public final class FileWriter {
         }
     }
 
-    /** @throws IOException in one line if a directory's disk has not needed bytes free */
+    /** @throws IOException in one line if the directory's disk has fewer than the needed bytes free */
     public static void requireSpace(Path directory, long needed, String what) throws IOException {
         requireSpace(directory, needed, 0, what);
     }
 
-    /** The same. @param promised bytes that others will still write there */
+    /**
+     * Checks the free space, less what other downloads have reserved.
+     *
+     * @param promised the bytes that they will still write
+     */
     static void requireSpace(Path directory, long needed, long promised, String what) throws IOException {
         long found = Files.getFileStore(directory).getUsableSpace();
         if (found - promised < needed) {

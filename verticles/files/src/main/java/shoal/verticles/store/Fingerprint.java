@@ -7,7 +7,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What tells an unchanged file without reading it.
+ * The attributes that identify an unchanged file without reading it.
  *
  * @param size in bytes
  * @param modifiedNanos since 1970

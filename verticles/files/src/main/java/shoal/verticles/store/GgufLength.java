@@ -10,14 +10,17 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 
-/** Tells a model that is still being copied, however long that pauses: its header says where the last tensor ends. */
+/** Detects a model that is still being copied, even if the copy pauses. Its header says where the last tensor ends. */
 public final class GgufLength {
     /** Letters and version: what is shorter does not say that it is a model. */
     private static final int LEAST_BYTES = 8;
 
     private GgufLength() {}
 
-    /** @throws IOException in one line if the header of a GGUF file tells of more than its size in bytes; other files may have any */
+    /**
+     * @throws IOException in one line if the header of a GGUF file declares more bytes than the file has; other files
+     *     may have any size
+     */
     public static void requireAll(Path file, long size) throws IOException {
         if (size < LEAST_BYTES) {
             return;

@@ -24,8 +24,8 @@ import java.util.TreeSet;
 import shoal.codec.gguf.RawPart;
 
 /**
- * The GGUF files of a directory, and the reason for each entry that was left out. Symbolic links are followed, and no folder is read
- * twice. Blocking.
+ * The GGUF files of a directory, and the reason for each entry that was left out. Symbolic links are followed, and no
+ * folder is read twice. All methods block.
  */
 public final class GgufListing {
     private static final int MAX_ENTRIES = 100_000;

@@ -23,8 +23,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * The parts of a split set, read as the single GGUF file that joining them would give. Only the header is held in memory, and the
- * file is never written. Blocking; safe for several threads.
+ * The parts of a split set, read as the single GGUF file that joining them would give. Only the header is held in
+ * memory, and the file is never written. All methods block, and are thread-safe.
  */
 public final class JoinedFile {
     private static final int BUFFER_BYTES = 64 * Pieces.BLOCK_SIZE;

@@ -18,11 +18,11 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 
-/** What is remembered of whole files, one small file for each, so that none that is unchanged is hashed twice. */
+/** The cached hashes of complete files, one small file for each, so that an unchanged file is hashed only once. */
 final class KnownFiles {
     private static final Logger LOG = LoggerFactory.getLogger(KnownFiles.class);
 
-    /** A smaller file is hashed before anybody wonders about the wait. */
+    /** A smaller file is hashed too quickly to need a message. */
     private static final long ANNOUNCED_BYTES = 256L << 20;
 
     private final Path directory;

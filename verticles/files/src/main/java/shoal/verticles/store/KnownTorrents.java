@@ -17,8 +17,8 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 
 /**
- * What a store remembers of torrents, in its folder {@code torrents}, so that nothing is asked for or hashed twice. All of it can be
- * made again, so a torn file counts as missing. Blocking; safe for several threads.
+ * What a store remembers of torrents, in its folder {@code torrents}, so that nothing is asked for or hashed twice. All
+ * of it can be made again, so a torn file counts as missing. All methods block, and are thread-safe.
  */
 public final class KnownTorrents {
 

@@ -18,9 +18,10 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 
-/** Writes new files from plans, and hashes them in the same pass. Safe for several threads. */
+/** Writes new files from plans, and hashes them in the same pass. This class is thread-safe. */
 final class LayoutWriter {
-    private static final int BUFFER_BYTES = LargePages.BYTES; // whole blocks, and the system keeps them in large pages
+    private static final int BUFFER_BYTES =
+            LargePages.BYTES; // This is a whole number of blocks, and lets the system keep the file in huge pages.
 
     private final FileHasher hasher;
     private final AtomicLong count = new AtomicLong();
@@ -30,11 +31,11 @@ final class LayoutWriter {
     }
 
     /**
-     * Writes a file and hashes it in the same pass. It appears whole, by rename from a temporary file beside it, or not at all; a file
-     * of that name is replaced.
+     * Writes a file and hashes it in the same pass. It appears whole, by rename from a temporary file beside it, or not
+     * at all; a file of that name is replaced.
      *
      * @param sources the files that the plan's ranges name by index
-     * @throws IOException in one line if that can't be
+     * @throws IOException in one line if the file cannot be written
      */
     Metainfo write(Path target, FileLayout layout, List<Path> sources) throws IOException {
         Path place = target.toAbsolutePath().normalize();
@@ -48,7 +49,7 @@ final class LayoutWriter {
         Path temporary = directory.resolve("."
                 + Hash256.sha256(place.toString().getBytes(StandardCharsets.UTF_8))
                         .toShortHex() + "-" + ProcessHandle.current().pid() + "-" + count.getAndIncrement() + ".tmp");
-        temporary.toFile().deleteOnExit(); // when the program is interrupted, nobody else does it
+        temporary.toFile().deleteOnExit(); // An interrupted program would not delete it otherwise.
         List<FileChannel> channels = new ArrayList<>();
         try {
             for (Path source : sources) {
@@ -76,7 +77,7 @@ final class LayoutWriter {
             throws IOException {
         MerkleTree tree = new MerkleTree(Pieces.of(layout.size()));
         ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-        int next = 0; // the first range that does not end before the buffer
+        int next = 0; // This is the first range that does not end before the buffer.
         for (long at = 0; at < layout.size(); at += BUFFER_BYTES) {
             long end = Math.min(layout.size(), at + BUFFER_BYTES);
             buffer.clear();

@@ -23,7 +23,7 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.ModelManifest;
 
-/** Cuts a model file into shards and a vocabulary file, and puts shards together again. Blocking. */
+/** Cuts a model file into shards and a vocabulary file, and puts shards together again. All methods block. */
 public final class ModelSplitter {
     private static final String SET_OR_FILE = "(?i)(-\\d{5}-of-\\d{5})?\\.gguf$";
 
@@ -73,7 +73,7 @@ public final class ModelSplitter {
         }
         SplitSet set = SplitSet.of(headers(files));
         Path whole = directory.resolve(".whole-" + ProcessHandle.current().pid() + ".gguf");
-        whole.toFile().deleteOnExit(); // when the program is interrupted, nobody else does it
+        whole.toFile().deleteOnExit(); // An interrupted program would not delete it otherwise.
         layouts.write(whole, set.layout(), files);
         return whole;
     }

@@ -15,8 +15,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 
 /**
- * Sparse files of which some pieces are here, each as four files named by the pieces root: {@code data}, {@code map} and {@code log}
- * (see {@link PieceMap}), and {@code meta}, without which the others are rubbish.
+ * Sparse files of which some pieces are here, each as four files named by the pieces root: {@code data}, {@code map}
+ * and {@code log} (see {@link PieceMap}), and {@code meta}, without which the others are useless.
  */
 final class PartialFiles {
     private final Path directory;
@@ -35,7 +35,7 @@ final class PartialFiles {
         return directory.resolve(piecesRoot.toHex() + "." + kind);
     }
 
-    /** Makes a new one, of which nothing is here. */
+    /** Creates an empty partial file. */
     StoreEntry create(Metainfo metainfo) throws IOException {
         FileWriter.writeAtomically(file(metainfo.piecesRoot(), "meta"), ByteBuffer.wrap(metainfo.toTorrent()), true);
         return open(metainfo);
@@ -50,7 +50,9 @@ final class PartialFiles {
         return name;
     }
 
-    /** What an earlier process left, but for files that have become whole; what is torn is deleted. */
+    /**
+     * Recovers the partial files of an earlier process, except those that have become complete. Torn ones are deleted.
+     */
     List<StoreEntry> recover(Predicate<Hash256> whole) throws IOException {
         var recovered = new ArrayList<StoreEntry>();
         for (Path meta : FileWriter.list(directory, "meta")) {
@@ -58,7 +60,7 @@ final class PartialFiles {
             if (metainfo == null || !meta.equals(file(metainfo.piecesRoot(), "meta"))) {
                 Files.deleteIfExists(meta);
             } else if (whole.test(metainfo.piecesRoot()) || !Files.exists(file(metainfo.piecesRoot(), "data"))) {
-                delete(metainfo.piecesRoot()); // it became whole, or had not begun, when the process died
+                delete(metainfo.piecesRoot()); // It was complete, or not yet begun, when the process died.
             } else {
                 recovered.add(open(metainfo));
             }
@@ -82,7 +84,7 @@ final class PartialFiles {
         }
     }
 
-    /** Takes up what is here: pieces that are proven, and those that are right when they are hashed. */
+    /** Opens a partial file with its proven pieces, and those that pass a rehash. */
     StoreEntry open(Metainfo metainfo) throws IOException {
         Hash256 piecesRoot = metainfo.piecesRoot();
         Path data = file(piecesRoot, "data");

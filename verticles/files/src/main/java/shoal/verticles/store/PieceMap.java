@@ -15,17 +15,22 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * Which pieces of a sparse file are there, on disk. Two files, so that neither a kill nor a power cut makes it claim what
- * is not there, and a kill costs nothing: the <i>map</i>, a bitfield with a checksum that is replaced only after the data
- * has been forced to disk, is trusted while the data file is the one that it was made for (the same inode, not written to since);
- * the <i>log</i>, piece and time of the file for each piece written since then, is a hint of what to hash. Not for several threads.
+ * The durable record of which pieces a sparse file has. It never claims a missing piece after a kill or power cut, and
+ * a kill loses nothing.
+ *
+ * <p>The <i>map</i> is a bitfield with a checksum, which is replaced only after the data has been forced to disk. It is
+ * trusted while the data file has the same inode and has not been written since. The <i>log</i> lists each piece
+ * written since then with the file's time, as a hint of what to rehash. This class is not thread-safe.
  */
 final class PieceMap implements AutoCloseable {
     private static final byte[] MAGIC = {'S', 'H', 'O', 'A', 'L', 'M', 'A', 'P', 2};
     private static final int LOG_ENTRY_BYTES = 12;
     private static final int MAX_MAP_BYTES = 4 << 20;
 
-    /** A kill can come between the last write and its note; what others did to the file later than that is noticed. */
+    /**
+     * A kill can come between the last write and its log entry. A modification later than this margin counts as
+     * foreign.
+     */
     private static final long LAST_WRITE_NANOS = 2_000_000_000L;
 
     private final Path dataFile;
@@ -36,7 +41,7 @@ final class PieceMap implements AutoCloseable {
     private FileChannel log;
     private long logSize;
 
-    /** What was found: pieces that are there, and pieces that may be. */
+    /** The recovered state: pieces that are certainly there, and pieces that may be. */
     record Found(Bitfield proven, Bitfield likely) {}
 
     PieceMap(Path dataFile, Path mapFile, Path logFile, Hash256 piecesRoot, int pieceCount) throws IOException {
@@ -53,7 +58,7 @@ final class PieceMap implements AutoCloseable {
         return FileChannel.open(logFile, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
     }
 
-    /** What map and log claim, without a look at the data or a change to them; for who only wants to show it. */
+    /** Returns what the map and log claim, for display only. It neither checks the data nor changes the files. */
     static Bitfield claimed(Path mapFile, Path logFile, Hash256 piecesRoot, int pieceCount) throws IOException {
         BitSet claimed = new BitSet();
         var nothing = new Saved(Bitfield.none(pieceCount), "", Long.MIN_VALUE);
@@ -106,7 +111,7 @@ final class PieceMap implements AutoCloseable {
         return new Found(unchanged ? saved.pieces : Bitfield.none(pieceCount), Bitfield.of(likely, pieceCount));
     }
 
-    /** A map that is torn or of another file claims nothing. */
+    /** A map that is torn, or belongs to another file, claims nothing. */
     private static Saved parse(byte[] bytes, Hash256 piecesRoot, int pieceCount, Saved nothing) {
         int end = bytes.length - Hash256.SIZE_BYTES;
         try {
@@ -127,7 +132,7 @@ final class PieceMap implements AutoCloseable {
         }
     }
 
-    /** The data of these pieces has been handed to the system. */
+    /** Logs pieces whose data has been handed to the operating system. */
     void note(int... pieces) throws IOException {
         ByteBuffer entries = entries(pieces);
         int size = entries.remaining();
@@ -145,7 +150,7 @@ final class PieceMap implements AutoCloseable {
     }
 
     /**
-     * The data of all these pieces has been forced to disk.
+     * Saves the map, once all these pieces have been forced to disk.
      *
      * @param later pieces that have been {@link #note noted} since that began
      */
@@ -156,12 +161,13 @@ final class PieceMap implements AutoCloseable {
         writer.putBytes(pieces.toBytes());
         writer.putHash(Hash256.sha256(writer.toBytes()));
         FileWriter.writeAtomically(mapFile, writer.asBuffer(), true);
-        if (!log.isOpen()) { // closed by a thread that was interrupted while it noted something
+        if (!log.isOpen()) { // A thread that was interrupted while logging has closed the channel.
             log = openLog();
         }
         ByteBuffer entries = entries(later.toBitSet().stream().toArray());
         logSize = entries.remaining();
-        FileWriter.writeFully(log, entries, 0, dataFile); // over old entries, of the same size: at no time one is lost
+        FileWriter.writeFully(
+                log, entries, 0, dataFile); // This overwrites old entries of the same size, so none is ever lost.
         log.truncate(logSize);
     }
 

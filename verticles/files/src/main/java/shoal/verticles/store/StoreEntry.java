@@ -13,8 +13,8 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * One file of a store. Guarded by itself, but for the data, which is written and read at positions. Whoever waits for pieces waits
- * on it, and is woken when some are verified, when the file becomes whole, and when it is let go of.
+ * One file of a store. The entry is its own lock, except for the data, which is accessed by position. Threads that wait
+ * for pieces wait on it, and are woken when pieces are verified, when the file is complete, and when it is released.
  */
 final class StoreEntry {
     volatile Metainfo metainfo;
@@ -24,21 +24,27 @@ final class StoreEntry {
 
     private @Nullable MemorySegment mapping;
 
-    @Nullable PieceMap map; // of partial files
+    @Nullable
+    PieceMap map; // of partial files
 
-    @Nullable Fingerprint fingerprint; // of whole files
+    @Nullable
+    Fingerprint fingerprint; // Set for complete files only.
 
-    /** What it will hold when all that was begun has come, unless whoever fetches it lets go of it before. Guarded by the store. */
+    /**
+     * Its size once all begun pieces have arrived, unless the download releases it first. The store's lock guards this.
+     */
     long expectedBytes;
 
     long unsyncedBytes;
     long syncedNanos = System.nanoTime();
     boolean syncing;
-    final Object settlement = new Object(); // locked before the entry, while the whole file is forced to disk
-    boolean settling; // whole, and perhaps not on disk
+    final Object settlement =
+            new Object(); // This is locked before the entry, while the complete file is forced to disk.
+    boolean settling; // Whether the file is complete but perhaps not yet on disk.
     boolean closed;
 
-    @Nullable IOException syncFailure; // of a thread that nobody waits for
+    @Nullable
+    IOException syncFailure; // The failure of a background sync.
 
     StoreEntry(Metainfo metainfo, Path path, FileChannel channel) {
         this.metainfo = metainfo;
@@ -71,7 +77,7 @@ final class StoreEntry {
         return new StoredFile(path, named, pieces());
     }
 
-    /** Whether a whole file is still there as it was when it was hashed. Reads none of it. */
+    /** Returns whether a complete file still has the fingerprint with which it was hashed. It reads no data. */
     synchronized boolean isUnchanged() {
         return fingerprint != null && new KnownFile(path, fingerprint, metainfo).isUnchanged();
     }
@@ -80,7 +86,7 @@ final class StoreEntry {
         return view().heldBytes();
     }
 
-    /** What will still be written to it, as long as somebody works with it. Guarded by the store. */
+    /** Returns the bytes that will still be written while the file is held. The caller holds the store's lock. */
     long comingBytes(StoreNotes notes) {
         return notes.users(root()).isEmpty() ? 0 : Math.max(0, expectedBytes - heldBytes());
     }
@@ -100,7 +106,7 @@ final class StoreEntry {
         return pieces.sizeOfBlocks(firstBlock, blockCount);
     }
 
-    /** All of it, mapped once; the mapping lives as long as somebody holds it. */
+    /** Maps the whole file once. The mapping lives as long as it is reachable. */
     MemorySegment mapped() throws IOException {
         MemorySegment known = mapping;
         if (known == null) {
@@ -110,7 +116,7 @@ final class StoreEntry {
         return known;
     }
 
-    /** Forces to disk what is written, and proves it. */
+    /** Forces the written data to disk, and records it in the piece map. */
     void sync() throws IOException {
         PieceMap journal = map;
         if (journal != null && (unsyncedBytes > 0 || syncing)) {
@@ -120,7 +126,7 @@ final class StoreEntry {
         }
     }
 
-    /** Forces to disk what is written by now; what is written meanwhile is noted again, as the log begins anew. */
+    /** Forces the data so far to disk. Pieces that are written meanwhile are logged again, since the log restarts. */
     void syncWhileOthersWrite() {
         Bitfield written;
         Path data;
@@ -139,7 +145,7 @@ final class StoreEntry {
             syncedNanos = System.nanoTime();
             PieceMap journal = map;
             if (journal == null || closed) {
-                return; // it has become whole meanwhile, or is gone
+                return; // The file was completed or removed meanwhile.
             }
             try {
                 if (failure == null) {

@@ -13,7 +13,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** The lock on a directory, such as a store's: one process has it, and in that process one owner. */
 final class StoreLock implements AutoCloseable {
-    /** Directories taken in this process: a second look at a lock file would let go of the lock (POSIX, fcntl). */
+    /**
+     * The directories that this process has locked. Opening a lock file again would release its lock (POSIX, fcntl).
+     */
     private static final Set<Path> OPEN = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
@@ -25,9 +27,9 @@ final class StoreLock implements AutoCloseable {
     }
 
     /**
-     * @param directory as a real path
-     * @param taken what is told if somebody has it, such as "… is in use"
-     * @throws IOException in one line if somebody has it
+     * @param directory a real path
+     * @param taken the message if it is already locked, such as "… is in use"
+     * @throws IOException in one line if it is already locked
      */
     static StoreLock take(Path directory, String taken) throws IOException {
         if (!OPEN.add(directory)) {

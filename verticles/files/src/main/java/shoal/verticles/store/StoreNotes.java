@@ -16,9 +16,9 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 
 /**
- * What is noted beside the files of a store, each in a small file named by the pieces root, so that another process can read it:
- * which files must stay ({@code pins}), which are in use and by what ({@code uses}), and when each was last used (the time of its
- * note under {@code used}). Safe for several threads.
+ * Small files beside a store's content, named by pieces root, which another process can read. They record which files
+ * must stay ({@code pins}), which are in use and by what ({@code uses}), and when each was last used (the time of its
+ * note under {@code used}). This class is thread-safe.
  */
 final class StoreNotes {
     private static final long TOUCH_NANOS = 30_000_000_000L;
@@ -35,7 +35,7 @@ final class StoreNotes {
         used = root.resolve("used");
     }
 
-    /** Makes the directories, and forgets what used files in an earlier process. */
+    /** Creates the directories, and clears the uses that an earlier process left. */
     void open() throws IOException {
         for (Path directory : List.of(pins, uses, used)) {
             Files.createDirectories(directory);
@@ -60,7 +60,7 @@ final class StoreNotes {
         return Files.exists(pins.resolve(piecesRoot.toHex()));
     }
 
-    /** Whether somebody works with it, or it is pinned: it is to stay. */
+    /** Returns whether the file is held or pinned, and so must stay. */
     boolean isNeeded(Hash256 piecesRoot) {
         return isPinned(piecesRoot) || !users(piecesRoot).isEmpty();
     }
@@ -83,12 +83,12 @@ final class StoreNotes {
         }
     }
 
-    /** Who uses it in this process. */
+    /** Returns the file's users in this process. */
     synchronized List<String> users(Hash256 piecesRoot) {
         return List.copyOf(users.getOrDefault(piecesRoot, List.of()));
     }
 
-    /** Who used it when the process that has the store open last wrote it down. */
+    /** Returns the users that the store's owning process last wrote down. */
     List<String> writtenUsers(Hash256 piecesRoot) throws IOException {
         try {
             return Files.readAllLines(uses.resolve(piecesRoot.toHex()), StandardCharsets.UTF_8);
@@ -97,7 +97,7 @@ final class StoreNotes {
         }
     }
 
-    /** Whole at any moment: another process that finds nobody here may delete the file. */
+    /** Writes the users atomically, because another process that finds none may delete the file. */
     private void writeUsers(Hash256 piecesRoot) throws IOException {
         List<String> all = users.getOrDefault(piecesRoot, List.of());
         Path file = uses.resolve(piecesRoot.toHex());
@@ -109,7 +109,7 @@ final class StoreNotes {
         }
     }
 
-    /** It is used now; written down at most twice a minute. */
+    /** Marks the file as used now. The time is written at most twice a minute. */
     synchronized void touch(Hash256 piecesRoot) throws IOException {
         long now = System.nanoTime();
         Long before = touched.get(piecesRoot);

@@ -1,4 +1,7 @@
-/** Files on disk: verified ones, partial ones that survive a crash, and new ones written whole or not at all. Blocking. */
+/**
+ * Files on disk: verified ones, partial ones that survive a crash, and new ones written whole or not at all. All calls
+ * block.
+ */
 @NullMarked
 package shoal.verticles.store;
 

@@ -43,7 +43,7 @@ final class GrowingFile implements AutoCloseable {
     /**
      * Starts hashing and flushing. The appending thread calls it once, as soon as it knows the final size.
      *
-     * @param hasher gets all bytes in order, in direct buffers of 1 MiB but for the last
+     * @param hasher gets all bytes in order, in direct buffers of 1 MiB except the last
      */
     void expect(long finalSize, Consumer<ByteBuffer> hasher) {
         size = finalSize;

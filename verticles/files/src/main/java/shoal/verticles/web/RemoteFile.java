@@ -34,7 +34,7 @@ public final class RemoteFile {
         return response;
     }
 
-    /** Null if the target has expired, which servers tell by 400, 401, 403, 404, 410 or a page. */
+    /** Null if the target has expired, which servers signal by 400, 401, 403, 404, 410 or a page. */
     private @Nullable WebResponse askTarget(URI known, Map<String, String> headers, Duration timeout)
             throws IOException {
         try {

@@ -134,7 +134,10 @@ public final class WebResponse implements AutoCloseable {
         return BINARY.matcher(text).find() ? "" : text.replace("\uFEFF", "").strip();
     }
 
-    /** Whether the body is a web page. The content type alone does not tell, because scripts send files as text/html by default. */
+    /**
+     * Whether the body is a web page. The content type alone does not suffice, because scripts send files as text/html
+     * by default.
+     */
     public boolean isPage() throws IOException {
         if (status != 200) {
             return false;

@@ -18,7 +18,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.torrent.spi.SharedFile;
 
-/** One file of the store, whole or partial, and who wants to hear of its next pieces. */
+/** One file of the store, complete or partial, with the listeners for its new pieces. */
 final class HeldFile implements SharedFile {
     private final HeldFiles files;
     private final Metainfo metainfo;
@@ -107,7 +107,7 @@ final class HeldFile implements SharedFile {
         files.left(taker);
     }
 
-    /** Fills the target from any offset on; beyond the file's end lies padding, which is zeros. On a worker. */
+    /** Fills the target from any offset on; beyond the file's end lies padding, which is zeros. It runs on a worker. */
     void read(long offset, ByteBuffer target) throws IOException {
         int size = Math.clamp(metainfo.length() - offset, 0, target.remaining());
         target.put(size, new byte[target.remaining() - size]);

@@ -38,7 +38,7 @@ final class HeldFiles {
     private final long lowestLimit;
     private long sentBytes;
     private final Map<Hash256, HeldFile> files = new HashMap<>();
-    /** The turns that each taker waits for; the piece server does not answer those of one that has left. */
+    /** The turns that each leecher waits for; the piece server does not answer those of one that has left. */
     private final Map<String, Set<Promise<Local.UploadTurn>>> waiting = new HashMap<>();
 
     HeldFiles(Vertx vertx, ShardStore store, CommandBus bus, Profile.Upload limits) {
@@ -65,7 +65,7 @@ final class HeldFiles {
         return held;
     }
 
-    /** The same for a file whose pieces are known now. */
+    /** Returns the shared object for a file whose pieces are already known. */
     HeldFile of(StoredFile stored) {
         HeldFile held = of(stored.metainfo());
         held.add(stored.verified().toBitSet());
@@ -91,7 +91,7 @@ final class HeldFiles {
         return Math.clamp(lowestLimit / BATCHES_PER_SECOND, Pieces.BLOCK_SIZE, MAX_BATCH_BYTES);
     }
 
-    /** Waits for the taker's turn, reads on a worker, and sends. */
+    /** Waits for the leecher's turn, reads on a worker, and sends. */
     Future<Void> upload(String taker, int bytes, Callable<Lease> read, Function<ByteBuffer, Future<Void>> send) {
         Promise<Local.UploadTurn> turn = Promise.promise();
         Set<Promise<Local.UploadTurn>> turns = waiting.computeIfAbsent(taker, _ -> new HashSet<>());
@@ -110,7 +110,7 @@ final class HeldFiles {
                         .andThen(_ -> bus.tell(Addresses.UPLOAD_SENT, new Local.UploadSent(given.ticket()))));
     }
 
-    /** A process that only fetches has no piece server, and may give all the same unless a limit is set. */
+    /** A process that only fetches has no piece server, and may still upload unless a limit is set. */
     private Future<Local.UploadTurn> withoutPieceServer(Throwable failure) {
         boolean absent = failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.NO_HANDLERS;
         return absent && lowestLimit == RateLimit.UNLIMITED

@@ -71,7 +71,7 @@ final class MetadataFetches {
         return fetch.result();
     }
 
-    /** The dictionary is known by another way. */
+    /** Stops asking for the dictionary, which is known from another source. */
     void stopInfo() {
         info = null;
     }

@@ -61,7 +61,7 @@ final class OnePeerFetch {
         return peer != null;
     }
 
-    /** Turns to a peer, if none is asked or that one has stalled. */
+    /** Moves to the next peer if none is being asked, or the current one has stalled. */
     void askOn() {
         long now = MachineDriver.nowNanos();
         if (peer != null && chunks.size() < count && now - heardNanos > STALL_NANOS) {

@@ -84,7 +84,7 @@ final class WireDownloads {
         session.wire.send(new PeerMessage.Cancel(block));
     }
 
-    /** Hands on what has become whole, and fills the peer's queue again. */
+    /** Delivers the completed data, and refills the peer's request queue. */
     void flush() {
         int said = session.extensions().maxRequests();
         // One place stays free, since Transmission rejects the request that fills its queue.

@@ -95,7 +95,7 @@ final class WireUploads {
                 });
     }
 
-    /** The blocks as messages. Neighbouring ones are read at once. On a worker. */
+    /** Reads the blocks as messages, adjacent ones in one call. It runs on a worker. */
     private static Lease read(TorrentSwarm.Binding holder, List<Block> blocks, int bytes) throws IOException {
         Lease messages = Lease.of(bytes + blocks.size() * PeerEncoder.PIECE_HEAD_BYTES);
         Lease run = Lease.of(bytes);

@@ -27,7 +27,7 @@ record HttpProtocol(
         @Nullable PeerAddress seeder) {
     private static final int USUAL_PEERS = 50;
 
-    /** The keys ip, ipv4 and ipv6 are ignored, since they would let anybody send a swarm to another's address. */
+    /** The keys ip, ipv4 and ipv6 are ignored, since they would let any client send a swarm to another's address. */
     Tracker.Input announce(Tracker.Client client) {
         long port = query.number("port", -1);
         long wanted = query.number("numwant", -1);

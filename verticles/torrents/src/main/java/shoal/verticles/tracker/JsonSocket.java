@@ -16,7 +16,7 @@ final class JsonSocket {
 
     /** One of the protocols that are spoken on such a socket. */
     interface Protocol {
-        /** @throws MalformedException with the words for the sender */
+        /** @throws MalformedException with the message for the sender */
         void take(JsonNode message);
 
         /** @param message an empty object if it could not be read */

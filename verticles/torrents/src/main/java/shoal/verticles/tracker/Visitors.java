@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PeerAddress;
 import shoal.verticles.config.Profile;
 
-/** Tells where a request comes from, whether its page may use the tracker, and how its sender reaches this machine. */
+/**
+ * Determines where a request comes from, whether its page may use the tracker, and how its sender reaches this machine.
+ */
 final class Visitors {
     private static final String FORWARDED_FOR = "X-Forwarded-For";
     private static final Pattern LOOPBACK = Pattern.compile("(.*\\.)?localhost|127(\\.\\d+){3}|\\[::1]");
@@ -59,7 +61,8 @@ final class Visitors {
     }
 
     /** The address under which the sender reaches the seeder, which itself announces over loopback; null if there is none. */
-    @Nullable PeerAddress seederFor(HttpServerRequest request, PeerAddress sender) {
+    @Nullable
+    PeerAddress seederFor(HttpServerRequest request, PeerAddress sender) {
         if (seederHost.isLoopbackAddress()) {
             return sender.isLoopback() ? PeerAddress.of(seederHost.getAddress(), 0) : null;
         }

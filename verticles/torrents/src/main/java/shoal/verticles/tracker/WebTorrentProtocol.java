@@ -46,7 +46,7 @@ final class WebTorrentProtocol implements JsonSocket.Protocol {
             throw new MalformedException("offers must be a list");
         }
         JsonNode event = message.path("event");
-        JsonNode left = message.path("left"); // It is null while a taker has only a magnet link.
+        JsonNode left = message.path("left"); // It is null while a leecher has only a magnet link.
         return new Tracker.Announce(
                 client,
                 id("info_hash", message.path("info_hash")),
@@ -104,7 +104,7 @@ final class WebTorrentProtocol implements JsonSocket.Protocol {
         return sdp;
     }
 
-    /** Clients drop a failure that has not their info-hash, and hang up on an unknown action. */
+    /** Clients drop a failure that lacks their info-hash, and hang up on an unknown action. */
     @Override
     public void refuse(JsonNode message, String reason) {
         ObjectNode failure = JsonSocket.object()

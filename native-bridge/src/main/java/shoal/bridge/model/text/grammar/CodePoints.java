@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** A set of Unicode scalar values, as ranges that rise and don't touch. Surrogates are none. */
+/** A set of Unicode scalar values, as ranges that rise and don't touch. Surrogates are excluded. */
 record CodePoints(List<Range> ranges) {
     static final int MAX = 0x10FFFF;
 

@@ -17,9 +17,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
 /**
- * A JSON schema as a grammar of texts that are valid under it (draft 2020-12, and what draft 7 calls otherwise). What the grammar can't
- * say is refused by name; what it says may be narrower than the schema, never wider: properties come in the schema's order, objects with
- * properties are closed unless additionalProperties opens them, oneOf is taken as anyOf.
+ * A JSON schema as a grammar of texts that are valid under it (draft 2020-12, and what draft 7 calls otherwise). A
+ * keyword that the grammar cannot express is refused by name. The grammar may be narrower than the schema, never wider:
+ * properties come in the schema's order, objects with properties are closed unless additionalProperties opens them,
+ * oneOf is taken as anyOf.
  */
 public final class JsonSchemaGrammar {
     private final SchemaRules rules;
@@ -46,7 +47,7 @@ public final class JsonSchemaGrammar {
         return gbnf(schema, _ -> {});
     }
 
-    /** @param unknownKeys is told of each keyword that was ignored and may be a typo, perhaps several times */
+    /** @param unknownKeys receives each keyword that was ignored and may be a typo, perhaps several times */
     public static String gbnf(@Nullable Object schema, Consumer<String> unknownKeys) {
         var made = new JsonSchemaGrammar(new SchemaRules(), unknownKeys);
         return made.rules.gbnf(made.visit(SchemaDocument.read(schema)));

@@ -25,7 +25,7 @@ final class ListedValues {
 
     private ListedValues() {}
 
-    /** The values that a schema lists, but for those that something else in it forbids. */
+    /** The values that a schema lists, except those that something else in it forbids. */
     static List<@Nullable Object> of(Map<String, @Nullable Object> schema) {
         List<?> all = schema.containsKey("enum") ? list(schema.get("enum"), "enum") : null;
         if (all != null && all.isEmpty()) {
@@ -165,7 +165,7 @@ final class ListedValues {
         };
     }
 
-    /** The value against a limit, or absent where there is none. */
+    /** Compares the value with a limit, or returns absent if there is no limit. */
     private static int compare(BigDecimal value, Map<String, @Nullable Object> schema, String key, int absent) {
         return schema.get(key) == null ? absent : value.compareTo(decimal(schema.get(key), key));
     }

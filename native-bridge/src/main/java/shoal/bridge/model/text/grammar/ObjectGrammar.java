@@ -89,7 +89,7 @@ final class ObjectGrammar {
         }
         boolean open = additional != null && !additional.equals(false);
         Map<String, @Nullable Object> members = new LinkedHashMap<>(properties);
-        for (String name : required) { // of which nothing is said but that they must be there
+        for (String name : required) { // These properties are required, but have no schema.
             if (!members.containsKey(name)) {
                 if (Boolean.FALSE.equals(additional)) {
                     throw new MalformedException(
@@ -140,7 +140,10 @@ final class ObjectGrammar {
         return "\"{\" ws " + begin + " \"}\"";
     }
 
-    /** A key that is none of the names, without escapes: an escaped one might be one of them after all. */
+    /**
+     * Returns the rule for a key other than these names. It allows no escapes, since an escaped key could equal one of
+     * them.
+     */
     private String otherKey(Set<String> names) {
         var trie = new Branch();
         for (String name : names) {

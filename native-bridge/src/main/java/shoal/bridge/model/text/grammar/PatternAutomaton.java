@@ -57,7 +57,7 @@ final class PatternAutomaton {
         this.max = max;
     }
 
-    /** Adds its rules, and returns the name of the first. */
+    /** Adds the automaton's rules, and returns the name of the first. */
     String gbnf(RegexDerivatives.Term pattern, SchemaRules rules) {
         var start = new State(pattern, 0);
         boolean complete = explore(start);

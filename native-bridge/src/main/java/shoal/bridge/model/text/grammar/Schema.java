@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
 /**
- * A place in a JSON schema, for code that walks its structure. Two are equal if they are the same place, so a walk can notice
- * recursion. Every method may throw {@link MalformedException}. For one thread.
+ * A place in a JSON schema, for code that walks its structure. Two are equal if they are the same place, so a walk can
+ * notice recursion. Every method may throw {@link MalformedException}. This class is not thread-safe.
  */
 public final class Schema {
     private static final List<String> TYPES = List.of("string", "number", "boolean", "null", "array", "object");

@@ -25,7 +25,10 @@ final class StringGrammar {
     private static final Map<String, String> FORMATS =
             Map.of("date", DATE, "time", TIME, "date-time", DATE + "T" + TIME, "uuid", UUID);
 
-    /** pydantic 2.12 begins a Decimal's pattern so. Some of those lack their last anchor, and would allow "12 apples". */
+    /**
+     * pydantic 2.12 begins a Decimal's pattern with this. Some of those lack their last anchor, and would allow "12
+     * apples".
+     */
     private static final String PYDANTIC_DECIMAL = "^(?!^[-+.]*$)";
 
     private record Constraints(
@@ -40,7 +43,7 @@ final class StringGrammar {
         this.rules = rules;
     }
 
-    /** Returns the name of a rule for the strings that the schema allows, but for the excluded ones. */
+    /** Returns the name of a rule for the strings that the schema allows, except the excluded ones. */
     String gbnf(Map<String, @Nullable Object> schema, Set<String> excluded) {
         return made.computeIfAbsent(
                 constraints(schema, excluded), wanted -> rules.add("\"\\\"\" (" + content(wanted) + ") \"\\\"\""));
@@ -85,7 +88,8 @@ final class StringGrammar {
     }
 
     /** Returns the GBNF of the same strings without quotes and escapes, or null if the schema allows every string. */
-    @Nullable String unquoted(Map<String, @Nullable Object> schema, CodePoints alphabet) {
+    @Nullable
+    String unquoted(Map<String, @Nullable Object> schema, CodePoints alphabet) {
         Constraints wanted = constraints(schema, Set.of());
         String lengths = times(wanted.min, wanted.max);
         if (!wanted.patterns.isEmpty()) {

@@ -22,7 +22,7 @@ import shoal.bridge.model.text.reply.PairForm.Content;
 import shoal.bridge.model.text.reply.PairForm.Notation;
 import shoal.bridge.model.text.reply.PairForm.Variant;
 
-/** Reads the form of calls off a template, by comparing renderings that differ in one thing. */
+/** Derives the format of tool calls from a template, by comparing renderings that differ in one thing. */
 final class CallProbe {
     private static final String LATER_KEY = "probeKeyB";
     private static final int NUMBER = 73_519;

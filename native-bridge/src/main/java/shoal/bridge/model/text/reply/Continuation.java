@@ -6,7 +6,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
-/** Where the model goes on in the conversation's last message, if the request asks for that and not for a new one. */
+/** Where the model continues in the conversation's last message, if the request asks for that and not for a new one. */
 public enum Continuation {
     NONE,
     THOUGHT,

@@ -83,7 +83,9 @@ final class PairArguments implements ArgumentReader {
         return false;
     }
 
-    /** Models stop before their last closing tag at times. That counts as an end once no further pair could be meant. */
+    /**
+     * Models stop before their last closing tag sometimes. That counts as an end once no further pair could be meant.
+     */
     private boolean endsInsideTail(Lookahead in) {
         return syntax.variants.stream().noneMatch(variant -> in.isCutOff(variant.open)) && in.takeCutOff(syntax.end);
     }

@@ -7,7 +7,7 @@ import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 
-/** Turns the tokens of one reply into events, and ends it at a stop text. For one thread. */
+/** Turns the tokens of one reply into events, and ends it at a stop text. This class is not thread-safe. */
 public final class ReplyDecoder {
     private final Detokenizer detokenizer;
     private final Map<Integer, String> markerTokens;

@@ -7,8 +7,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Splits the text of one reply into events while it comes. It takes time linear in the text, never throws, and gives the same result
- * however the text is cut. White space beside a marker is dropped; all other text is passed on.
+ * Splits the text of one reply into events as it streams. It takes time linear in the text, never throws, and gives the
+ * same result however the text is cut. White space beside a marker is dropped; all other text is passed on.
  */
 final class ReplyParser {
     private static final Pattern CHANNEL = Pattern.compile(Pattern.quote(KnownForms.CHANNEL));

@@ -63,7 +63,7 @@ final class TurnProbe {
     String closing(String rest) {
         String written = untilEnd(rest);
         if (!written.equals(rest)) {
-            // Command R+ goes on to the next turn without ending this one.
+            // Command R+ continues with the next turn without ending this one.
             List<String> header = Markup.tags(prompt.substring(untilEnd(prompt).length()));
             return header.size() > 1 ? before(written, header.get(1)) : written;
         }

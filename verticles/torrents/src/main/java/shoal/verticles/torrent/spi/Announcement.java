@@ -10,7 +10,10 @@ public interface Announcement {
     /** The swarm lacks peers. This may be called every few seconds, so the announcement keeps to its own minimum interval. */
     void findMore();
 
-    /** Who was asked and what came of it, for a message: {@code udp://host:6969 (does not answer)}. It holds no passkey. */
+    /**
+     * Describes the source and its outcome, for a message: {@code udp://host:6969 (does not answer)}. It holds no
+     * passkey.
+     */
     String status();
 
     /** Takes leave; completes within two seconds, and never fails. */

@@ -17,12 +17,13 @@ public interface ByteStream {
     Transport transport();
 
     /** The peer's numeric address; null where the transport hides it. */
-    @Nullable Endpoint remote();
+    @Nullable
+    Endpoint remote();
 
     /** Takes bytes as they come. They are held back until this is called, and a buffer is valid until the handler returns. */
     void onBytes(Consumer<ByteBuffer> handler);
 
-    /** The handler gets the reason, once, whoever ended the stream; also if it has ended already. */
+    /** The handler gets the reason once, whichever side ended the stream, and also if it has already ended. */
     void onClose(Consumer<String> handler);
 
     /** Queues bytes, which must stay as they are until the future completes. It completes when the transport has taken them. */

@@ -5,7 +5,7 @@ import java.util.List;
 
 /** A way to find the peers of torrents and to be found by them: trackers of one kind, or the DHT. */
 public interface Discovery {
-    /** Announces a swarm wherever this way applies to it, and goes on until each announcement is stopped. */
+    /** Announces a swarm wherever this way applies to it, and continues until each announcement is stopped. */
     List<Announcement> announce(Swarm swarm);
 
     Future<Void> close();

@@ -14,18 +14,18 @@ public interface SharedFile {
     /** A copy of the verified pieces. */
     BitSet verified();
 
-    /** Tells of each piece that is verified from now on, until the result is run. */
+    /** Reports each piece that is verified from now on, until the returned action is run. */
     Runnable onVerified(IntConsumer listener);
 
     /**
-     * Waits for the taker's turn under the upload limits, reads verified bytes, and hands them to send. They are valid until its
-     * future completes.
+     * Waits for the peer's turn under the upload limits, reads verified bytes, and hands them to send. They are valid
+     * until its future completes.
      *
-     * @param taker any name for the peer; all takers get equal shares
+     * @param taker any name for the peer; all peers get equal shares
      * @param size at most 4 MiB
      */
     Future<Void> upload(String taker, long offset, int size, Function<ByteBuffer, Future<Void>> send);
 
-    /** The taker is gone, so its waiting uploads fail. */
+    /** Reports that the peer is gone, so its waiting uploads fail. */
     void left(String taker);
 }

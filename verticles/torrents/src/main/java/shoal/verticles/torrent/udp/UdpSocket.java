@@ -26,8 +26,9 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
 
 /**
- * A non-blocking UDP socket that is read and written on one context; a thread of its own only waits for it to become readable. Vert.x's
- * datagram socket does not do for uTP: it reads one datagram a turn, and allocates the whole socket buffer's size for each.
+ * A non-blocking UDP socket that is read and written on one context; a thread of its own only waits for it to become
+ * readable. Vert.x's datagram socket is unsuitable for uTP: it reads one datagram a turn, and allocates the whole
+ * socket buffer's size for each.
  */
 public final class UdpSocket {
     private static final Logger LOG = LoggerFactory.getLogger(UdpSocket.class);

@@ -52,7 +52,7 @@ public final class UtpEndpoint implements Dialer {
     private boolean closed;
 
     /**
-     * @param socket stays its maker's to close
+     * @param socket remains the caller's to close
      * @param acceptor gets the streams that others open; null to refuse them
      */
     public UtpEndpoint(Context context, UdpSocket socket, @Nullable Consumer<ByteStream> acceptor) {
@@ -92,7 +92,7 @@ public final class UtpEndpoint implements Dialer {
         });
     }
 
-    /** Tells every peer once, and ends all streams. */
+    /** Notifies every peer once, and ends all streams. */
     public void close() {
         closed = true;
         List.copyOf(streams.values()).forEach(stream -> stream.abandon("this process stops"));

@@ -14,7 +14,10 @@ import shoal.verticles.torrent.spi.SharedFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Hands the pieces of one file to one of Shoal's tabs, on its bulk channel. Each chunk stands behind its piece's index and its offset. */
+/**
+ * Sends the pieces of one file to one of Shoal's tabs, on its bulk channel. Each chunk follows its piece's index and
+ * its offset.
+ */
 final class BulkUploads {
     private static final int MAX_PIECE = 4 << 20;
     private static final int MAX_PIECES = 1 << 20;
@@ -72,7 +75,7 @@ final class BulkUploads {
                 .put("bits", Base64.getEncoder().encodeToString(bits)));
     }
 
-    /** Tells of the pieces that were verified since the last call. */
+    /** Announces the pieces that were verified since the last call. */
     void tellNews() {
         while (!untold.isEmpty()) {
             int[] some = untold.stream().limit(MAX_HAVES).toArray();
@@ -86,7 +89,7 @@ final class BulkUploads {
         }
     }
 
-    /** @throws MalformedException for pieces that the file has not, or too many */
+    /** @throws MalformedException for pieces that the file lacks, or too many */
     void want(JsonNode message) {
         int first = Json.integer(message, "shardIndex", 0, count - 1);
         int run = message.has("count") ? Json.integer(message, "count", 1, Math.min(MAX_RUN, count - first)) : 1;

@@ -12,7 +12,10 @@ import shoal.verticles.torrent.spi.Swarm;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What Shoal's own peers say beside the classic wire; docs/BROWSER.md lists the messages. This process gives here, and takes by the wire. */
+/**
+ * The messages that Shoal's own peers exchange beside the classic wire, as listed in docs/BROWSER.md. This process only
+ * uploads here, and downloads on the wire.
+ */
 final class ControlChannel {
     private static final int CONTROL_ID = 100;
     private static final int BULK_ID = 101;
@@ -119,7 +122,7 @@ final class ControlChannel {
                 prefill.cancel(message);
             }
             case "bye" -> end.accept("it said goodbye (" + Json.quoted(message.path("reason")) + ")");
-            default -> {} // Later versions may say more.
+            default -> {} // Later versions may send further message types.
         }
     }
 

@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.Optional;
 import shoal.codec.base.Hash160;
 
-/** Counts the bytes that pass a TURN server in a day, since its operator pays for them. A peer that connects again goes on where it stood. */
+/**
+ * Counts the bytes that pass a TURN server in a day, since its operator pays for them. A peer that connects again keeps
+ * its count.
+ */
 final class RelayBudget {
     private static final long DAY_NANOS = Duration.ofDays(1).toNanos();
     private static final int MAX_PEERS = 65_536;
@@ -31,7 +34,7 @@ final class RelayBudget {
             byPeer.clear();
         }
         if (byPeer.size() == MAX_PEERS) {
-            byPeer.clear(); // Ids cost nothing, so only the total holds against whoever makes so many.
+            byPeer.clear(); // Ids cost nothing, so only the total limit holds against a peer that makes this many.
         }
         total += bytes;
         long own = byPeer.merge(peer, bytes, Long::sum);
