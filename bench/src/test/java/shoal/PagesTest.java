@@ -42,7 +42,7 @@ class PagesTest {
         var artifacts = pom.getElementsByTagName("artifactId");
         for (int i = 0; i < artifacts.getLength(); i++) {
             String name = artifacts.item(i).getTextContent();
-            if (!name.startsWith("shoal")) {
+            if (!name.startsWith("shoal") && !name.startsWith("${")) {
                 pinned.add(name);
             }
         }
