@@ -5,8 +5,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where QUIC is spoken: a host name or an IPv4 or IPv6 address (without brackets), and a UDP port. A node id in place of the host
- * {@link #peer names a peer} wherever it is; no host is called so, since a label has at most 63 characters.
+ * A QUIC address: a host name or an IPv4 or IPv6 address (without brackets), and a UDP port. A node id in place of the
+ * host {@link #peer names a peer} wherever it is; no host has such a name, since a label has at most 63 characters.
  */
 public record Endpoint(String host, int port) {
     /** The longest host name (RFC 1035, section 2.3.4); longer than any address. */

@@ -7,7 +7,10 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
-/** Twenty bytes as classic BitTorrent uses them: a SHA-1 info-hash, a truncated v2 info-hash, a peer id or a DHT node id. Immutable. */
+/**
+ * Twenty bytes as classic BitTorrent uses them: a SHA-1 info-hash, a truncated v2 info-hash, a peer id or a DHT node
+ * id. Instances are immutable.
+ */
 public final class Hash160 implements Comparable<Hash160> {
     public static final int SIZE_BYTES = 20;
 

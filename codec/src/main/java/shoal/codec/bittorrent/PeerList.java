@@ -28,7 +28,7 @@ public final class PeerList {
 
     private final Map<Endpoint, Entry> entries = new LinkedHashMap<>();
 
-    /** Takes an address in. A full list first forgets the address that has failed most often, if one has. */
+    /** Adds an address. A full list first forgets the address that has failed most often, if one has. */
     public void add(Endpoint address, boolean named) {
         if (!entries.containsKey(address) && entries.size() >= MAX_ADDRESSES && !forgetWorst()) {
             return;
@@ -56,7 +56,7 @@ public final class PeerList {
         return due;
     }
 
-    /** A peer that listens there is connected, or being dialled. Says whether the address was free. */
+    /** A peer that listens there is connected, or being dialled. Returns whether the address was free. */
     public boolean occupy(Endpoint address) {
         add(address, false);
         Entry entry = entries.get(address);

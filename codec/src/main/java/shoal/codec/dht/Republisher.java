@@ -17,7 +17,7 @@ final class Republisher {
     static final long INTERVAL_NANOS = 1200 * 1_000_000_000L;
     static final long YOUNG_INTERVAL_NANOS = 60 * 1_000_000_000L;
 
-    /** More keys than a node has shards; our own bound, so passing it is our own mistake. */
+    /** This exceeds any node's number of shards, so passing it is a bug. */
     static final int MAX_KEYS = RecordStore.MAX_PER_PROVIDER;
 
     private static final class Entry {

@@ -10,8 +10,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses which expert leaves the memory: the least recently used one outside the hot set. The hot set is those that were used most of
- * late. It is pinned because a token walks all layers in turn, so recency alone drops an expert just before its layer comes again.
+ * Chooses the expert to evict: the least recently used one outside the hot set, which holds the experts with the most
+ * recent uses. The hot set is pinned because a token visits all layers in turn, so plain LRU would evict an expert just
+ * before its layer comes again.
  */
 public final class ExpertLru {
     /** The share of the slots that the hot set takes. */
@@ -71,9 +72,9 @@ public final class ExpertLru {
     }
 
     /**
-     * The expert that should go, or null.
+     * Returns the expert to evict, or null.
      *
-     * @param needed whether a token waits for the slot; then a hot expert goes if no other can
+     * @param needed whether a token waits for the slot, in which case a hot expert goes if no other can
      */
     public @Nullable ExpertId victim(Predicate<ExpertId> canGo, boolean needed) {
         ExpertId lastResort = null;

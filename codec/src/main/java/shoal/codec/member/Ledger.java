@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
-/** The invitations that an owner has given out, oldest first, and who has used them. */
+/** The invitations that an owner has given out, oldest first, and the machines that have used them. */
 public record Ledger(List<Entry> entries) {
     public static final Ledger EMPTY = new Ledger(List.of());
 

@@ -18,7 +18,7 @@ public record FileTree(List<Entry> files) {
     /**
      * One file.
      *
-     * @param path its parts as bytes, held as ISO 8859-1: a stranger's words, no path of this machine
+     * @param path its parts as bytes, held as ISO 8859-1: untrusted text, which must not be used as a local path
      * @param piecesRoot null for an empty file or a symbolic link
      */
     public record Entry(

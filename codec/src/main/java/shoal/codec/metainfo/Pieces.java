@@ -85,7 +85,7 @@ public record Pieces(long length, int pieceLength) {
         return Math.min(length, (firstBlock + count) * BLOCK_SIZE) - firstBlock * BLOCK_SIZE;
     }
 
-    /** Whether there is a piece layer: a file of one piece has none, its root says it all. */
+    /** Whether there is a piece layer: a file of one piece has none, since its root is that piece's hash. */
     public boolean hasLayer() {
         return length > pieceLength;
     }

@@ -5,8 +5,8 @@ import java.util.List;
 import shoal.codec.base.NodeId;
 
 /**
- * Gives nodes that compute nothing copies of what others compute: all parts of one node where they fit, so that it can be replaced as a
- * whole, each time of the one with the fewest copies. Then, as far as memory goes, of those that still have none.
+ * Assigns replicas to the nodes that compute nothing. Each first gets all parts of the least replicated node, if they
+ * fit, so that it can replace that node as a whole. Then, as memory allows, it gets parts that still have no replica.
  */
 final class Copies {
     private final List<Long> partBytes;
@@ -46,9 +46,9 @@ final class Copies {
     }
 
     /**
-     * One group to one node; returns what it takes, 0 if there is none for it.
+     * Gives one group to a node, and returns its bytes, or 0 if none suits.
      *
-     * @param mostCopies of groups with more copies than that none is given
+     * @param mostCopies groups with more replicas than this are skipped
      */
     private long give(PlacementPlanner.Candidate node, long memory, int mostCopies) {
         List<Integer> chosen = List.of();

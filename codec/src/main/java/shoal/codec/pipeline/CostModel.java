@@ -3,7 +3,10 @@ package shoal.codec.pipeline;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** What micro-batches cost each stage, and the slowest of them; and the least time that was spent between the stages. */
+/**
+ * Models the cost of a micro-batch in each stage and in the slowest one, and the least time spent on the links between
+ * stages.
+ */
 final class CostModel {
     private static final int ENOUGH = 8;
     private static final int WINDOW = 64;

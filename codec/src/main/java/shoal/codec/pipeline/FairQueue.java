@@ -25,7 +25,7 @@ final class FairQueue {
         size++;
     }
 
-    /** It was running and is to be first again. */
+    /** Returns a preempted sequence to the head of the queue. */
     void putBack(Sequence sequence) {
         running.merge(sequence.request.user(), -1, FairQueue::sum);
         again.addFirst(sequence);
@@ -61,7 +61,7 @@ final class FairQueue {
         }
     }
 
-    /** One that was running is over. */
+    /** Notes that a running sequence has ended. */
     void ended(Sequence sequence) {
         running.merge(sequence.request.user(), -1, FairQueue::sum);
     }

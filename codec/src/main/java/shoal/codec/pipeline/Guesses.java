@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.wire.Slice;
 
-/** What a draft model expects after the known tokens of one sequence, and the slices of it that are on their way. */
+/** The draft tokens that follow one sequence's known tokens, and their slices in flight. */
 final class Guesses {
     /** A guess is made only if it and all before it are right with at least this chance. */
     private static final double LEAST_CHANCE = 0.05;
@@ -25,7 +25,7 @@ final class Guesses {
 
     int dropped;
 
-    /** Whether the draft model is at work for it, and since when. */
+    /** Whether the draft model is working on it, and since when. */
     boolean asked;
 
     long askedNanos;
@@ -73,7 +73,7 @@ final class Guesses {
         return ofLine == line;
     }
 
-    /** Nothing is on its way any more. */
+    /** Notes that no slice is in flight any more. */
     void interrupt() {
         drop();
         dropped = 0;

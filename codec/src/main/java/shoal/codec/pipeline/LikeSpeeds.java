@@ -22,15 +22,15 @@ public final class LikeSpeeds {
      * What is known of a node.
      *
      * @param kind nodes of one kind have the same processor and kernels
-     * @param measured null if nothing is
+     * @param measured null if it was not measured
      */
     public record Told(NodeId node, String kind, SpeedWindow.@Nullable Estimate measured) {}
 
     /**
-     * What a node is taken for, in bytes of weights that a token passes in a second.
+     * A node's assumed speed, in bytes of weights per second.
      *
-     * @param atLeast what was seen of it
-     * @param atMost what it may reach
+     * @param atLeast its measured speed
+     * @param atMost the speed that it may reach
      * @param guessed whether it was not measured itself
      */
     public record Settled(double bytesPerSecond, double atLeast, double atMost, boolean guessed) {
@@ -63,7 +63,7 @@ public final class LikeSpeeds {
                 continue;
             }
             if (settled.isEmpty() || measured.mayReach() < group) {
-                group = measured.bytesPerSecond(); // as fast as the one before it cannot be
+                group = measured.bytesPerSecond(); // This node cannot be as fast as the previous group.
             }
             settled.put(told.node(), new Settled(group, measured.bytesPerSecond(), measured.mayReach(), false));
         }

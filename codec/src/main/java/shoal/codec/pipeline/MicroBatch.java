@@ -22,7 +22,7 @@ final class MicroBatch {
     /** How long it may take once those before it are back. */
     final long patienceNanos;
 
-    /** Whether its last slice is a part of a prompt. All others are decode steps. */
+    /** Whether its last slice is a chunk of a prompt. All others are decode steps. */
     boolean hasPart;
 
     /** What its decode steps were expected to take without the part; 0 if that was not known. */

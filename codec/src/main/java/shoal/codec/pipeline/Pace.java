@@ -8,17 +8,17 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Whether a stage of one pipeline computes much slower than it used to: the median of its last micro-batches is several times that of
- * those before. Micro-batches are compared with those of like size and depth. A node that was slow from the beginning is the planner's
- * matter, not this one's. Another pipeline needs another pace: there the node may have other layers.
+ * Detects a straggler: a stage whose recent micro-batches take several times as long as its earlier ones, by the
+ * median. Micro-batches are compared with those of similar size and depth. A node that was slow from the start is the
+ * planner's concern. Each pipeline needs its own instance, since a node may have other layers there.
  */
 public final class Pace {
-    /** Micro-batches that must all in all be slow before a stage is said to be. */
+    /** The number of recent micro-batches whose median must be slow. */
     static final int LATE = 16;
 
     private static final int EARLY = 128;
 
-    /** A stage that takes so many times what it took is slow. */
+    /** A stage is slow if it takes this many times its earlier time. */
     public static final int TIMES_SLOWER = 4;
 
     private static final long LEAST_MICROS = 20_000;
@@ -36,9 +36,9 @@ public final class Pace {
     private long[] micros = new long[0];
 
     /**
-     * To be called whenever a micro-batch has come back.
+     * Call this whenever a micro-batch has returned.
      *
-     * @return the stages that have become slow since the last time; they are measured afresh then
+     * @return the stages that have become slow since the last call, whose measurement then restarts
      */
     public List<Integer> look(StageLoad load) {
         boolean first = tokens.length != load.stages();

@@ -1,31 +1,35 @@
 package shoal.codec.pipeline;
 
 /**
- * Sizes the parts of one prompt by what its last parts took. A token's cost grows with its position, by a factor that depends on the
- * model, the kernels and the cache type, so it is measured at the depth that the prompt has reached.
+ * Sizes the chunks of one prompt by the time that its last chunks took. A token's cost grows with its position, by a
+ * factor that depends on the model, the kernels and the cache type, so it is measured at the depth that the prompt has
+ * reached.
  */
 final class PartSizing {
-    /** A part may lengthen a decode step by this share. The rest up to a doubling is left for noise. */
+    /** A chunk may lengthen a decode step by this share. The rest up to a doubling is left for noise. */
     private static final double STEP_SHARE = 0.65;
 
     private static final double FORGET = 0.75;
 
-    /** However dear its tokens are, a prompt advances by one in so many decode steps. */
+    /** However expensive its tokens are, a prompt advances by at least one token in this many decode steps. */
     private static final int MOST_STEPS_A_TOKEN = 256;
 
-    /** A part without decode steps beside it has a multiple of so many tokens once it is shortened. */
+    /** A shortened chunk without decode steps beside it has a multiple of this many tokens. */
     private static final int GRAIN = 32;
 
-    /** Such a part may always take this long in a stage. */
+    /** Such a chunk may always take this long in a stage. */
     private static final double BRIEF_MICROS = 250_000;
 
-    /** It may also take this multiple of the prompt's cheapest full part, so the overhead of a part keeps its share of the time. */
+    /**
+     * It may also take this multiple of the prompt's cheapest full chunk, so that the per-chunk overhead keeps its
+     * share of the time.
+     */
     private static final double SLACK = 1.25;
 
     private double cheapestTokenMicros = Double.MAX_VALUE;
     private double tokenMicros;
 
-    // Decaying sums over the parts that went with decode steps.
+    // Decaying sums over the chunks that went with decode steps.
     private double addedMicros;
     private double addedTokens;
 
@@ -38,7 +42,7 @@ final class PartSizing {
         tokenMicros = parent.tokenMicros;
     }
 
-    /** The most tokens of a part that has its micro-batch for itself. A new request waits for such a part. */
+    /** Returns the largest chunk that has its micro-batch to itself. A new request waits for such a chunk. */
     int alone() {
         if (tokenMicros == 0) {
             return Batching.MOST_CHUNK;
@@ -77,7 +81,7 @@ final class PartSizing {
         return tokens;
     }
 
-    /** @param micros by which the part lengthened its decode step; noise can make it negative */
+    /** @param micros by which the chunk lengthened its decode step; noise can make it negative */
     void tookBeside(int tokens, double micros) {
         addedMicros = addedMicros * FORGET + Math.max(0, micros);
         addedTokens = addedTokens * FORGET + tokens;

@@ -5,27 +5,30 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Cuts a prompt that has all stages for itself into parts, so that the last of them is through the last stage soonest. Each part costs a
- * stage something beside its tokens, so parts should be few; and all stages but the first wait for the first part, all but the last for
- * the last, so those should be short. Where all stages take the same time, like parts are best. Where the first is the slowest, later
- * ones have time to spare, and parts that grow shorter let them end soon after it; where the last is, it is the other way round.
+ * Chunks a prompt that has the pipeline to itself, so that the last chunk leaves the last stage soonest. Each chunk has
+ * a fixed cost per stage, so there should be few. But later stages wait for the first chunk, and earlier stages idle
+ * during the last, so those should be short. With equal stages, equal chunks are best. If the first stage is the
+ * slowest, shrinking chunks let the others finish soon after it. If the last is the slowest, growing chunks are best.
  */
 final class PromptParts {
     private static final int PAGE = PagePool.PAGE_POSITIONS;
 
-    /** Each part's length over that of the part before it. */
+    /** The candidate ratios of a chunk's length to the previous one's. */
     private static final double[] GROWTH = {
         0.6, 0.7, 0.75, 0.8, 0.85, 0.9, 0.95, 1, 1.05, 1.1, 1.2, 1.25, 1.35, 1.5, 1.7
     };
 
-    /** More parts than are needed to be nearly as soon cost all stages work, and bring little. */
+    /**
+     * Among chunkings within this factor of the fastest, the one with the fewest chunks wins, since each chunk costs
+     * all stages work.
+     */
     private static final double NEARLY = 1.02;
 
     private PromptParts() {}
 
     /**
-     * @param least tokens of a part, and most, in whole pages; the last part may have fewer
-     * @return tokens of each part, whole pages all but the last
+     * @param least the smallest chunk, which like most is a whole number of pages; the last chunk may be smaller
+     * @return the tokens of each chunk, in whole pages except the last
      */
     static int[] cut(int tokens, List<CostLine> stages, int least, int most) {
         double[] fixed = stages.stream().mapToDouble(CostLine::fixedMicros).toArray();
@@ -35,14 +38,14 @@ final class PromptParts {
         int[] full = new int[fewest];
         Arrays.fill(full, most);
         full[fewest - 1] = tokens - (fewest - 1) * most;
-        var byCount = new ArrayList<Cut>(); // the best of each number of parts
+        var byCount = new ArrayList<Cut>(); // This keeps the best chunking for each number of chunks.
         byCount.add(new Cut(full, micros(full, fixed, perToken)));
         for (int count = fewest; count <= Math.ceilDiv(tokens, least); count += 1 + count / 32) {
             Cut best = null;
             for (double growth : GROWTH) {
                 double lastOverFirst = Math.pow(growth, count - 1);
                 if (Math.max(lastOverFirst, 1 / lastOverFirst) > 2.0 * most / least) {
-                    continue; // no length is allowed for both
+                    continue; // No length satisfies both limits.
                 }
                 int[] parts = parts(tokens, count, growth);
                 if (areWithin(parts, least, most)) {
@@ -93,7 +96,10 @@ final class PromptParts {
         return parts;
     }
 
-    /** Until the last stage is done with the last part: a stage takes each part once it and the stage before it are ready. */
+    /**
+     * Returns the time until the last stage has finished the last chunk. A stage starts a chunk once it and its
+     * predecessor are ready.
+     */
     static double micros(int[] parts, double[] fixed, double[] perToken) {
         double[] done = new double[fixed.length];
         for (int part : parts) {

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
-/** The nodes that a coordinator knows, which of them want to go, and which layers they have in memory. */
+/** The nodes that a coordinator knows, which of them are draining, and which layers they have in memory. */
 final class Roster {
     private final Map<NodeId, Member> members = new LinkedHashMap<>();
     private final Map<NodeId, Set<LayerRange>> loaded = new HashMap<>();

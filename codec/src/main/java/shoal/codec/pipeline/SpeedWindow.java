@@ -11,28 +11,28 @@ import org.jspecify.annotations.Nullable;
  * {@link Estimate#mayReach}.
  */
 public final class SpeedWindow {
-    /** Measurements of this time are one slice, and the fastest of them stands for it. */
+    /** Measurements within this time form one sample, for which the fastest stands. */
     static final long SLICE_NANOS = 2_000_000_000L;
 
-    /** Slices that count; older ones are forgotten. */
+    /** The number of samples that count. Older ones are forgotten. */
     static final int SLICES = 16;
 
-    /** Fewer slices say nothing about each other. */
+    /** Fewer samples than this have no meaningful spread. */
     static final int FEW = 4;
 
-    /** When all count, the truth is never taken to be further away; noise beyond it is a slow machine. */
+    /** The largest uncertainty with a full window. Noise beyond it means a slow machine. */
     static final double MOST_DOUBT = 3;
 
-    /** Until then it may lie further away: a program that has just started also waits for its own compiler. */
+    /** The largest uncertainty before the window is full, since a new process also waits for its JIT compiler. */
     private static final double EARLY_DOUBT = 6;
 
-    /** So far while there are but a few. */
+    /** The uncertainty while there are fewer than {@link #FEW} samples. */
     static final double FIRST_DOUBT = 16;
 
     private static final double LEAST_DOUBT = 1.1;
     private static final double DOUBT_OF_COUNT = 12;
 
-    /** Where slices differ by a factor, all of them may have been held up by this power of it. */
+    /** If samples differ by a factor, all of them may have been slowed by this power of it. */
     private static final double DOUBT_OF_DIFFERENCE = 1.5;
 
     private final double[] speeds = new double[SLICES];
@@ -64,7 +64,11 @@ public final class SpeedWindow {
         }
     }
 
-    /** A measurement of a time in which at least so much was computed. @param nowNanos never going back */
+    /**
+     * Adds a measurement, which is a lower bound of the speed.
+     *
+     * @param nowNanos must never decrease
+     */
     public void add(double bytesPerSecond, long nowNanos) {
         if (!(bytesPerSecond >= 1) || bytesPerSecond > Long.MAX_VALUE / 1_000_000) {
             return; // a clock that jumped
@@ -84,7 +88,7 @@ public final class SpeedWindow {
         return count;
     }
 
-    /** What all slices say together; null before the first. */
+    /** Returns the estimate from all samples, or null before the first. */
     public @Nullable Estimate estimate() {
         if (count == 0) {
             return null;

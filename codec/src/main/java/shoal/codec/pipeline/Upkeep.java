@@ -361,7 +361,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         note(
                 true,
                 "node " + node.toShortHex() + ", which runs layers " + way.layersOf(node)
-                        + ", computes much slower than it did" + (others == null ? "; nobody stands by for it" : ""));
+                        + ", computes much slower than it did" + (others == null ? "; it has no spare" : ""));
         effects.add(new UpkeepEffect.Distrust(node));
         if (others != null) {
             move(way.cut(), others, "node " + node.toShortHex() + " is slow");
@@ -611,7 +611,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** Stops accepting requests, because no node can take over from one that is leaving. */
     private void drain() {
         if (!draining) {
-            note(true, "a node wants to go and nobody can take its layers over; no new requests are taken");
+            note(true, "a node is leaving and no other can take over its layers; no new requests are taken");
         }
         waitingFor = "nodes to join";
         draining = answers.getAsInt() > 0;

@@ -7,7 +7,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
-/** What {@link Upkeep} wants. An effect with a ticket must be answered by an input with that ticket. */
+/**
+ * An action for the driver of {@link Upkeep}. An effect with a ticket must be answered by an input with that ticket.
+ */
 public sealed interface UpkeepEffect {
     /** Look for more nodes. */
     record Discover() implements UpkeepEffect {}
@@ -26,7 +28,7 @@ public sealed interface UpkeepEffect {
             boolean keep,
             @Nullable NodeId suspect) implements UpkeepEffect {}
 
-    /** Look for a placement that {@link Moving} prefers to this way. */
+    /** Look for a placement that {@link Moving} prefers to this route. */
     record Improve(long ticket, Way way, int sequences) implements UpkeepEffect {}
 
     /** Plan for a while as if this node were slower than it says. */
@@ -53,7 +55,7 @@ public sealed interface UpkeepEffect {
     /** Every shard of a new placement is loaded. */
     record Covered(int shards) implements UpkeepEffect {}
 
-    /** Send a canary token along a way while no answer depends on it, and give up after this time. */
+    /** Send a canary token along a route while no answer depends on it, and give up after this time. */
     record Try(Way way, Duration patience) implements UpkeepEffect {}
 
     /** Send a canary along a route, with the waiting answers right behind it. */
@@ -66,7 +68,7 @@ public sealed interface UpkeepEffect {
      */
     record Use(Way way, Standing planned) implements UpkeepEffect {}
 
-    /** The answers on this way wait for the next one. */
+    /** The answers on this route wait for the next one. */
     record Suspend(Way way, String why) implements UpkeepEffect {}
 
     /** For each stage the node that gets copies of its keys and values, or null. */

@@ -22,7 +22,7 @@ public final class Availability {
         ofCount.add(all);
     }
 
-    /** A source appears that has these pieces. */
+    /** Adds a source that has these pieces. */
     public void add(BitSet pieces) {
         if (pieces.cardinality() == counts.length) {
             wholes++;
@@ -33,7 +33,7 @@ public final class Availability {
         }
     }
 
-    /** A source goes that has these pieces. */
+    /** Removes a source that has these pieces. */
     public void remove(BitSet pieces) {
         if (pieces.cardinality() == counts.length && wholes > 0) {
             wholes--;
@@ -59,7 +59,7 @@ public final class Availability {
         return counts[piece] + wholes;
     }
 
-    /** Leaves of these pieces only those that the fewest sources have. */
+    /** Reduces the set to the pieces that the fewest sources have. */
     public void keepRarest(BitSet pieces) {
         for (BitSet each : ofCount) {
             if (each.intersects(pieces)) {

@@ -28,12 +28,12 @@ public final class TrackerQuery {
         return unescape(key, values.getOrDefault(key, List.of("")).getFirst());
     }
 
-    /** @throws MalformedException if it is missing or has not 20 bytes */
+    /** @throws MalformedException if it is missing or does not have 20 bytes */
     public Hash160 id(String key) {
         return id(key, text(key));
     }
 
-    /** @throws MalformedException if one has not 20 bytes */
+    /** @throws MalformedException if one does not have 20 bytes */
     public List<Hash160> ids(String key) {
         return values.getOrDefault(key, List.of()).stream()
                 .map(each -> id(key, unescape(key, each)))

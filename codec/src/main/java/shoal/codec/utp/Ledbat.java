@@ -84,7 +84,7 @@ final class Ledbat {
         }
     }
 
-    /** Once for all losses of a round trip. */
+    /** Shrinks the window. Call it once for all losses of a round trip. */
     void lost() {
         window = Math.max((double) MIN_PACKETS * packetBytes, window / 2);
         slowStartUntil = window;

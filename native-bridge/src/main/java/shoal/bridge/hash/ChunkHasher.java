@@ -2,7 +2,10 @@ package shoal.bridge.hash;
 
 import java.lang.foreign.MemorySegment;
 
-/** The part of BLAKE3 that can be done side by side: chaining values of whole chunks and of parents (paper, sections 2.4, 2.5). */
+/**
+ * The part of BLAKE3 that can be done in parallel lanes: chaining values of whole chunks and of parents (paper,
+ * sections 2.4, 2.5).
+ */
 sealed interface ChunkHasher {
     int CHUNK_BYTES = 1024;
     int BLOCK_BYTES = 64;

@@ -10,7 +10,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Pieces;
 
-/** Collects whole blocks, wherever they lie, so that they can be hashed side by side. A shorter last block goes to the JDK. */
+/**
+ * Collects whole blocks, wherever they lie, so that they can be hashed in parallel lanes. A shorter last block goes to
+ * the JDK.
+ */
 abstract sealed class LaneBlockHasher implements BlockHasher permits NativeBlockHasher, VectorBlockHasher {
     /** Collected at most; a multiple of every number of lanes. */
     static final int MAX_BLOCKS = 64;

@@ -10,8 +10,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Pieces;
 
 /**
- * SHA-256 by {@code hash.c}: lanes of wide vectors, pairs by the processor's own instructions, or both. Memory is written by way of buffers:
- * for segments a JVM that has just started would make code first.
+ * SHA-256 by {@code hash.c}: lanes of wide vectors, pairs by the processor's own instructions, or both. Memory is
+ * written through buffers: for segments a JVM that has just started would make code first.
  */
 final class NativeBlockHasher extends LaneBlockHasher {
     private static final int MAX_PARENTS = 4096;

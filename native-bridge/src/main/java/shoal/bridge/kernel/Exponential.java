@@ -44,7 +44,7 @@ public final class Exponential {
         p = Math.fma(p, r, C1);
         p = Math.fma(p, r, C0);
         p = Math.fma(p * r, r, r) + 1f;
-        int half = (int) n >> 1; // in two steps, so that 2^128 times a half does not overflow on the way
+        int half = (int) n >> 1; // This scales in two steps, so that 2^128 times a half does not overflow on the way.
         return p * power(half) * power((int) n - half);
     }
 

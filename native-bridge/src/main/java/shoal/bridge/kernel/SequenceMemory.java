@@ -17,8 +17,8 @@ public interface SequenceMemory extends AutoCloseable {
     void truncate(int length);
 
     /**
-     * A new sequence that begins with the first positions of this one; the caller closes it. Whole pages are shared until one of
-     * the two writes there, so a long common beginning takes memory and time once.
+     * A new sequence that begins with the first positions of this one; the caller closes it. Whole pages are shared
+     * until one of the two writes there, so a long common prefix takes memory and time once.
      *
      * @throws IllegalArgumentException if there are fewer positions
      */

@@ -14,8 +14,8 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /**
- * A model of random weights in memory, for measuring: no file is needed. Large tensors repeat a few megabytes of random blocks, so
- * that a model of any size is made as fast as memory is copied. Owns its memory.
+ * A model of random weights in memory, for measuring: no file is needed. Large tensors repeat a few megabytes of random
+ * blocks, so that a model of any size is made as fast as memory is copied. It owns its memory.
  */
 public final class RandomSource implements TensorSource, AutoCloseable {
     private static final long PATTERN_BYTES = 4 << 20;

@@ -8,8 +8,8 @@ import java.util.Set;
 import shoal.codec.swarm.Download;
 
 /**
- * Many cold nodes and one origin: they come within two seconds, know a dozen others each, one in ten lies, one in ten leaves in
- * the middle, one datagram in fifty is lost.
+ * A flash crowd of empty nodes and one origin. The nodes join within two seconds and know a dozen others each. One in
+ * ten sends bad data, one in ten leaves early, and one datagram in fifty is lost.
  */
 public final class Crowd {
     private static final int ACQUAINTANCES = 12;

@@ -12,7 +12,7 @@ import shoal.bridge.kernel.device.KernelCache;
 
 /** NVIDIA's GPUs through CUDA. */
 public final class CudaProvider implements KernelProvider {
-    /** Of GPUs that kernels compiled beforehand are for. */
+    /** The lowest compute capability that the precompiled kernels support. */
     private static final int LEAST_CAPABILITY = 80;
 
     private static PtxSource source() {

@@ -72,16 +72,16 @@ public interface Device extends AutoCloseable {
     /** Asks for groups of work-items in two dimensions. */
     void launch(DeviceFunction function, int groups0, int groups1, int items0, int items1, Argument... arguments);
 
-    /** From here on launches are noted, not done; nothing else may be asked for until {@link #endGraph}. */
+    /** Starts recording launches instead of running them. No other call is allowed until {@link #endGraph}. */
     void beginGraph();
 
-    /** What was noted since {@link #beginGraph}; the caller closes it. */
+    /** Returns the graph recorded since {@link #beginGraph}. The caller closes it. */
     DeviceGraph endGraph();
 
-    /** Asks for all launches of a graph, with the arguments that they were noted with. */
+    /** Enqueues all launches of a graph, with their recorded arguments. */
     void launch(DeviceGraph graph);
 
-    /** Waits for all that was asked for. */
+    /** Waits for all enqueued work. */
     void finish();
 
     /** Frees everything. */

@@ -5,11 +5,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The launches of small batches, kept as graphs by the batch's shape. A shape's first batch is launched plainly, which makes all
- * buffers as large as they have to be; its second is noted; later ones replay the note, until some buffer is replaced.
+ * The launches of small batches, kept as graphs by the batch's shape. A shape's first batch is launched plainly, which
+ * makes all buffers as large as they have to be; its second is recorded; later ones replay the recording, until some
+ * buffer is replaced.
  */
 final class LaunchGraphs implements DeviceResource {
-    /** Larger batches compute so long that launching them costs nothing beside. */
+    /** Larger batches compute for so long that their launch overhead is negligible. */
     private static final int MOST_TOKENS = 64;
 
     private static final int MOST_GRAPHS = 32;

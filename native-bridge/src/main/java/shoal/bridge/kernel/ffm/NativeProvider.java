@@ -12,7 +12,10 @@ import shoal.bridge.kernel.vector.VectorOperations;
 import shoal.bridge.kernel.vector.VectorProvider;
 import shoal.bridge.library.NativeLibrary;
 
-/** The kernels in C: there where a C compiler built them, and used after they agreed with the plain loops on this CPU. */
+/**
+ * Provides the C kernels. They exist if a C compiler built them, and are used once they have matched the scalar kernels
+ * on this CPU.
+ */
 public final class NativeProvider implements KernelProvider {
     /** The system property that takes another instruction set than the fastest, such as {@code avx2}. */
     static final String LEVEL = "shoal.native.level";
@@ -54,7 +57,7 @@ public final class NativeProvider implements KernelProvider {
         };
     }
 
-    /** Names the vector module's classes; loaded once it is known to be there. */
+    /** This class names the vector module's classes, so it is loaded only once that is known to be present. */
     private static final class VectorStart {
         static HostOperations operations() {
             return new VectorOperations();

@@ -38,7 +38,8 @@ final class BatchAttention {
             seen += batch.position(t) + 1 - op.scores().first(batch.position(t));
         }
         boolean shared = pool.pieces(COST * 2 * seen * heads * size) > 1;
-        // One token has only a block per KV head. Those that do not go round all threads are cut by query heads.
+        // One token has only a block per KV head. Those that do not divide evenly among the threads are split by query
+        // heads.
         int odd = shared && rows == 1 ? kvHeads % pool.threads() : 0;
         List<AttentionBlock> blocks = new ArrayList<>();
         for (int t = 0; t < rows; ) {

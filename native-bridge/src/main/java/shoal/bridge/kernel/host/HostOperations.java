@@ -4,7 +4,10 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.codec.gguf.GgmlType;
 
-/** The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all are stateless. */
+/**
+ * The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all
+ * implementations are stateless.
+ */
 public interface HostOperations {
     Set<GgmlType> types();
 
@@ -25,8 +28,8 @@ public interface HostOperations {
     }
 
     /**
-     * out[t * outStride + outColumn + r] = row firstRow + r of w times row t of x, for r below rowCount and t below tokens. Reads
-     * x quantised if w is. Many threads at once, on disjoint rows.
+     * out[t * outStride + outColumn + r] = row firstRow + r of w times row t of x, for r below rowCount and t below
+     * tokens. It reads x quantised if w is. Many threads may call it at once, on disjoint rows.
      */
     void multiply(
             HostWeights w,
@@ -48,8 +51,8 @@ public interface HostOperations {
     float sumOfSquares(float[] values, int offset, int size);
 
     /**
-     * Per query of the block: out = sum over the positions it sees of the softmax of their scores times value. Many threads at
-     * once, on blocks whose results do not overlap.
+     * Per query of the block: out = sum over the positions it sees of the softmax of their scores times value. Many
+     * threads may call it at once, on blocks whose results do not overlap.
      */
     void attend(AttentionBlock block);
 

@@ -11,7 +11,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.IQ4_NL;
 
-/** Of {@link shoal.bridge.kernel.scalar.IQ4_NL}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.IQ4_NL}. */
 final class RowIQ4_NL implements RowLoop {
     private static final int BLOCK_BYTES = 18;
     private static final int BYTES = 2;

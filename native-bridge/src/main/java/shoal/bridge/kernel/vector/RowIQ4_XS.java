@@ -11,7 +11,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.IQ4_NL;
 
-/** Of {@link shoal.bridge.kernel.scalar.IQ4_XS}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.IQ4_XS}. */
 final class RowIQ4_XS implements RowLoop {
     private static final int BLOCK = 256;
     private static final int BLOCK_BYTES = 136;

@@ -12,7 +12,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.MXFP4;
 
-/** Of {@link shoal.bridge.kernel.scalar.MXFP4}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.MXFP4}. */
 final class RowMXFP4 implements RowLoop {
     private static final int BLOCK_BYTES = 17;
     private static final int BYTES = 1;

@@ -10,7 +10,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q4_1}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q4_1}. */
 final class RowQ4_1 implements RowLoop {
     private static final int BLOCK_BYTES = 20;
     private static final int BYTES = 4;

@@ -9,7 +9,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.host.HostBuffer;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q4_K}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q4_K}. */
 final class RowQ4_K implements RowLoop {
     private static final int BLOCK_BYTES = 144;
     private static final int BYTES = 16;

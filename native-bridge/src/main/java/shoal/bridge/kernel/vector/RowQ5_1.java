@@ -10,7 +10,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q5_1}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q5_1}. */
 final class RowQ5_1 implements RowLoop {
     private static final int BLOCK_BYTES = 24;
     private static final int BYTES = 8;

@@ -10,7 +10,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q5_K}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q5_K}. */
 final class RowQ5_K implements RowLoop {
     private static final int BLOCK_BYTES = 176;
     private static final int TOPS = 16;

@@ -9,7 +9,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q6_K}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q6_K}. */
 final class RowQ6_K implements RowLoop {
     private static final int BLOCK = 256;
     private static final int BLOCK_BYTES = 210;

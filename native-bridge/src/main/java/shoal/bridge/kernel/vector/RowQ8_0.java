@@ -9,7 +9,7 @@ import jdk.incubator.vector.ShortVector;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q8_0}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q8_0}. */
 final class RowQ8_0 implements RowLoop {
     private static final int BLOCK_BYTES = 34;
     private static final int BYTES = 2;

@@ -5,7 +5,7 @@ import jdk.incubator.vector.ByteVector;
 import shoal.bridge.kernel.scalar.IQ4_NL;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.IQ4_NL}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.IQ4_NL}. */
 final class UnpackIQ4_NL implements Unpacker {
     private static final ByteVector TABLE = HalfTable.of(IQ4_NL.TABLE);
 

@@ -6,7 +6,7 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.IQ4_NL;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.IQ4_XS}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.IQ4_XS}. */
 final class UnpackIQ4_XS implements Unpacker {
     private static final int HIGH_SCALES = 2;
     private static final int LOW_SCALES = 4;

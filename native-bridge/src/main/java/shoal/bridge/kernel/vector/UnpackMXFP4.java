@@ -6,7 +6,7 @@ import jdk.incubator.vector.ByteVector;
 import shoal.bridge.kernel.scalar.MXFP4;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.MXFP4}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.MXFP4}. */
 final class UnpackMXFP4 implements Unpacker {
     private static final ByteVector TABLE = HalfTable.of(MXFP4.TABLE);
 

@@ -10,7 +10,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q2_K}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q2_K}. */
 final class UnpackQ2_K implements Unpacker {
     private static final int LEVELS = 16;
     private static final int SCALE = 80;

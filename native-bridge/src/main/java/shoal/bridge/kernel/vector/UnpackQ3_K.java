@@ -10,7 +10,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q3_K}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q3_K}. */
 final class UnpackQ3_K implements Unpacker {
     private static final int PAIRS = 32;
     private static final int SCALES = 96;

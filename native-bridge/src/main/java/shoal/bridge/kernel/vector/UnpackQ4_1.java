@@ -9,7 +9,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q4_1}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q4_1}. */
 final class UnpackQ4_1 implements Unpacker {
     @Override
     public Constants constants() {

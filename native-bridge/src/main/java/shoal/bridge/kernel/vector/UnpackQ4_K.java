@@ -10,7 +10,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q4_K}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q4_K}. */
 final class UnpackQ4_K implements Unpacker {
     private static final int LEVELS = 16;
 

@@ -9,7 +9,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q5_0}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q5_0}. */
 final class UnpackQ5_0 implements Unpacker {
     @Override
     public Constants constants() {

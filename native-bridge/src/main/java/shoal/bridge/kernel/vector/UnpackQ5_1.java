@@ -9,7 +9,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q5_1}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q5_1}. */
 final class UnpackQ5_1 implements Unpacker {
     @Override
     public Constants constants() {

@@ -10,7 +10,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q5_K}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q5_K}. */
 final class UnpackQ5_K implements Unpacker {
     private static final int TOPS = 16;
     private static final int LEVELS = 48;

@@ -11,7 +11,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.SumOrder;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q6_K}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q6_K}. */
 final class UnpackQ6_K implements Unpacker {
     private static final int HIGH = 128;
     private static final int SCALES = 192;

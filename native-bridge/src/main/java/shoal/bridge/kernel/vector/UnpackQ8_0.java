@@ -7,7 +7,7 @@ import java.lang.foreign.MemorySegment;
 import shoal.bridge.kernel.SumOrder;
 import shoal.codec.gguf.GgmlType;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q8_0}. */
+/** Unpacks {@link shoal.bridge.kernel.scalar.Q8_0}. */
 final class UnpackQ8_0 implements Unpacker {
     @Override
     public Constants constants() {

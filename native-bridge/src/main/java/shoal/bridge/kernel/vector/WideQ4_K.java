@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.MEMORY;
 
 import jdk.incubator.vector.ShortVector;
 
-/** Of {@link shoal.bridge.kernel.scalar.Q4_K}. Two levels are one number of 16 bits, as in {@link WideQ8_0}. */
+/** The decode loop for {@link shoal.bridge.kernel.scalar.Q4_K}. Two levels are one number of 16 bits, as in {@link WideQ8_0}. */
 final class WideQ4_K extends WideK {
     private static final int BLOCK_BYTES = 144;
 

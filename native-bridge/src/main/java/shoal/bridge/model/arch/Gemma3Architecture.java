@@ -13,8 +13,8 @@ import shoal.bridge.model.arch.CheckpointFamily.Trait;
 import shoal.codec.base.LayerRange;
 
 /**
- * Gemma 3: as Gemma 2 with norms of query and key heads instead of soft caps; five windowed layers, turned by a
- * base of their own, then one that sees all.
+ * Gemma 3: as Gemma 2 with norms of query and key heads instead of soft caps; five windowed layers, rotated by a base
+ * of their own, then one that sees all.
  */
 final class Gemma3Architecture implements Architecture {
     private static final int LAYERS_PER_WHOLE_ONE = 6;

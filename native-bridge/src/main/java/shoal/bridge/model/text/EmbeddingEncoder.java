@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 
-/** Turns texts, and pairs of query and document, into the tokens that an embedding model or a reranker reads. Immutable. */
+/**
+ * Turns texts, and pairs of query and document, into the tokens that an embedding model or a reranker reads. Instances
+ * are immutable.
+ */
 public final class EmbeddingEncoder {
     private static final String TEMPLATE_KEY = "tokenizer.chat_template.rerank";
     private static final String DOCUMENT = "{document}";

@@ -48,8 +48,8 @@ final class Merges {
             previous[i] = i - 1;
             next[i] = i + 1 < count ? i + 1 : -1;
         }
-        // rank above, place of the left piece below: the least is the next to join; stale if the rank has changed
-        // meanwhile
+        // Each entry has the rank in its high bits and the left piece's index in its low bits, so the smallest merges
+        // next. An entry is stale if that rank has changed.
         PriorityQueue<Long> pairs = new PriorityQueue<>();
         for (int i = 0; i + 1 < count; i++) {
             offer(pairs, pieces, i, i + 1);

@@ -55,7 +55,7 @@ record SourceFolder(ModelSource source, String prefix) {
                 && names.stream().anyMatch(name -> name.endsWith(".safetensors") && !name.startsWith("adapter_"));
     }
 
-    /** Brings these files. It refuses before any download if one of them does not exist. */
+    /** Downloads these files. It refuses before any download if one of them does not exist. */
     void fetch(List<String> wanted, DiskSpace later) throws IOException {
         var there = new HashSet<>(paths());
         for (String path : wanted) {
@@ -68,8 +68,8 @@ record SourceFolder(ModelSource source, String prefix) {
     }
 
     /**
-     * Brings what the converter reads. The small files come first, so that a model that cannot be converted is refused before its
-     * weights travel.
+     * Downloads what the converter reads. The small files come first, so that a model that cannot be converted is
+     * refused before its weights travel.
      *
      * @param output the folder that the converted file will be written to
      */

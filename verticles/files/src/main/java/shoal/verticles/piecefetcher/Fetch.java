@@ -287,7 +287,7 @@ final class Fetch implements Sources.Listener {
             failAfterAsking(
                     "nobody who was asked within " + settings.stallSeconds + " s gave its metadata"
                             + (wanted.isUnnamed() ? "" : " (" + wanted.hash().toShortHex() + ")"),
-                    ". Start somebody who seeds it, or name one.");
+                    ". Start a seeder, or name one.");
             return;
         }
         if (now - lookedNanos > LOOK_NANOS) {

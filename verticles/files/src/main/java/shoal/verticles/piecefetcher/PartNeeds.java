@@ -30,7 +30,7 @@ final class PartNeeds {
     /** @param isLast whether nothing more is needed when these are here */
     record Need(Bitfield pieces, boolean isLast) {}
 
-    /** @throws MalformedException if it is no model, or has not the layers */
+    /** @throws MalformedException if it is no model, or lacks the layers */
     static Need of(StoredFile file, Local.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {

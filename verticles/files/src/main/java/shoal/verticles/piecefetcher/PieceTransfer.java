@@ -415,7 +415,7 @@ final class PieceTransfer {
         }
         String why = switch (reason) {
             case BAD_DATA -> "piece " + source.badPiece + " does not match its hash";
-            case UNASKED_DATA -> "it sends pieces that nobody asked for";
+            case UNASKED_DATA -> "it sends pieces that were not requested";
             case STALLED -> "it owes pieces and does not send them";
         };
         LOG.warn("[TORRENT] dropped {}: {}", source, why);

@@ -153,7 +153,7 @@ final class Session {
             return;
         }
         lastAnswer = lastAnswer
-                .transform(_ -> closed ? Future.failedFuture("nobody waits for it") : question.get())
+                .transform(_ -> closed ? Future.failedFuture("the stream is closed") : question.get())
                 .otherwise(_ -> new Frame.Refused(ErrorCode.INTERNAL, "the file cannot be read"))
                 .compose(frame -> {
                     unsent--;

@@ -34,7 +34,7 @@ public final class Arrival {
         return entry.view().path();
     }
 
-    /** Of the whole file, in bytes. */
+    /** Returns the whole file's size in bytes. */
     public long size() {
         return entry.metainfo.length();
     }

@@ -71,7 +71,7 @@ final class StoreLock implements AutoCloseable {
         return pid.matches("[0-9]+") ? " (process " + pid + ")" : "";
     }
 
-    /** The process that has a directory, as text; empty if none has. Does not open it. */
+    /** Describes the process that has locked a directory, or is empty if none has. It does not take the lock. */
     static String holder(Path directory) throws IOException {
         Path real = directory.toRealPath();
         if (OPEN.contains(real)) {

@@ -83,7 +83,7 @@ final class LinkOpening {
                                         + Optional.of(swarm.describe())
                                                 .filter(asked -> !asked.isEmpty())
                                                 .orElse("nobody is known")
-                                        + ". Start somebody who seeds it, or name one.");
+                                        + ". Start a seeder, or name one.");
                     }
                 });
                 opened.future().onComplete(_ -> vertx.cancelTimer(timer));

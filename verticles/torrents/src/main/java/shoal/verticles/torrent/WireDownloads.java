@@ -67,7 +67,7 @@ final class WireDownloads {
             receivedBytes += piece.block().size();
             swarm.countDownloaded(piece.block().size());
         } else if (--unaskedAllowed < 0) {
-            throw new MalformedException("it sends pieces that nobody asked for");
+            throw new MalformedException("it sends pieces that were not requested");
         }
     }
 

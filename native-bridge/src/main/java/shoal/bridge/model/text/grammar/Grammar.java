@@ -12,7 +12,7 @@ import shoal.codec.base.MalformedException;
 
 /**
  * A grammar over bytes, compiled from GBNF: each rule has alternatives, each alternative is a run of elements that ends with {@link
- * #END}. Left recursion is refused, so that what may come next is always found in finitely many steps. Immutable.
+ * #END}. Left recursion is refused, so that what may come next is always found in finitely many steps. Instances are immutable.
  */
 public final class Grammar {
     /** These limits apply because grammars are untrusted input. */

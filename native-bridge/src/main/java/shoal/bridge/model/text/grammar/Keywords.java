@@ -26,7 +26,7 @@ final class Keywords {
             "$dynamicRef",
             "$recursiveRef");
 
-    /** Say nothing about what is valid. */
+    /** These keywords do not affect validity. */
     private static final Set<String> NOTES = Set.of(
             "title",
             "description",

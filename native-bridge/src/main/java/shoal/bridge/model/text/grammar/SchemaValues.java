@@ -65,7 +65,7 @@ final class SchemaValues {
                 "the JSON schema's '" + key + "' is " + shortened(String.valueOf(value)) + ", it must be a list");
     }
 
-    @SuppressWarnings("unchecked") // a JSON reader's maps have texts as keys
+    @SuppressWarnings("unchecked") // A JSON reader's maps have strings as keys.
     static Map<String, @Nullable Object> map(@Nullable Object value, String key) {
         if (value instanceof Map<?, ?> map) {
             return (Map<String, @Nullable Object>) map;

@@ -9,7 +9,7 @@ import shoal.bridge.model.text.Tokenizer;
 
 /**
  * The tokens of a vocabulary that stand for bytes, sorted by them, each with how many it begins with in common with the one before:
- * a trie, walked in one pass. Immutable.
+ * a trie, walked in one pass. Instances are immutable.
  */
 final class TokenOrder {
     private static final Map<Tokenizer, TokenOrder> KNOWN = Collections.synchronizedMap(new WeakHashMap<>());
