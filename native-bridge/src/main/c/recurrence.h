@@ -1,7 +1,8 @@
 /*
  * One head of Gated DeltaNet or Mamba-2, to the bits of PlainLoops.recur. Included by each level.
  *
- * The state's columns are independent. A chunk of tokens therefore passes one strip of columns after another, and the strip stays in L1. One pass over it decays, updates, answers the query, and reads what the next token's key recalls.
+ * The state's columns are independent. A chunk of tokens therefore passes one strip of columns after another, and the strip stays in L1.
+ * One pass over it decays, updates, answers the query, and reads what the next token's key recalls.
  */
 #include <string.h>
 

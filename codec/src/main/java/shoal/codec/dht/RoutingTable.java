@@ -50,8 +50,8 @@ final class RoutingTable {
         var found = new ArrayList<Contact>(2 * KBucket.K);
         int own = Math.min(bucketIndex(target), buckets.size());
         addClosest(found, own, Math.min(own + 1, buckets.size()), target);
-        if (found.size()
-                < count) { // All contacts that share more bits with us differ from the target in that bucket's bit.
+        // All contacts that share more bits with us differ from the target in that bucket's bit.
+        if (found.size() < count) {
             addClosest(found, own + 1, buckets.size(), target);
         }
         for (int bucket = own - 1; bucket >= 0 && found.size() < count; bucket--) {

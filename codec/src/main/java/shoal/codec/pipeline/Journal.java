@@ -257,9 +257,8 @@ public final class Journal {
         for (Answer answer : answers.values()) {
             answer.forsaken |= answer.ended == null;
             if (answer.mixed && had < changed) {
-                over.add(
-                        answer.begun.id()); // This includes a finished answer, whose last tokens may not have been sent
-                // yet.
+                // This includes a finished answer, whose last tokens may not have been sent yet.
+                over.add(answer.begun.id());
             }
         }
         return over;

@@ -32,7 +32,8 @@ import shoal.codec.pipeline.Holdings.Holding;
  *   a node is slow, or a plan is better:                                    LOADING → TRYING
  * </pre>
  *
- * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares, releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
+ * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
+ * releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
  */
 public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public static final Duration RETRY = Duration.ofSeconds(1);
@@ -86,15 +87,13 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Set<NodeId> leaving = Set.of();
         Duration patience = PATIENCE;
 
-        @Nullable
-        String failure;
+        @Nullable String failure;
 
         /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
         /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
-        @Nullable
-        Way tried;
+        @Nullable Way tried;
 
         boolean withAnswers;
         boolean passed;

@@ -807,8 +807,8 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private void request(long nowNanos) {
         var order = new ArrayList<Peer>();
         for (Peer peer : peers.values()) {
-            if (peer.score.mayBeAsked(nowNanos)
-                    && room(peer, window(peer)) > 0) { // Most inputs leave no peer with room.
+            // Most inputs leave no peer with room.
+            if (peer.score.mayBeAsked(nowNanos) && room(peer, window(peer)) > 0) {
                 order.add(peer);
             }
         }

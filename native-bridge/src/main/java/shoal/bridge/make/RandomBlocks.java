@@ -20,8 +20,8 @@ public final class RandomBlocks {
     private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     static final ValueLayout.OfFloat FLOAT = ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     private static final int PROBED_BLOCKS = 256;
-    private static final float UNIFORM =
-            (float) Math.sqrt(3); // The bound of a uniform distribution, divided by its deviation.
+    // The bound of a uniform distribution, divided by its deviation.
+    private static final float UNIFORM = (float) Math.sqrt(3);
 
     /**
      * Where a block's outer scale stands.

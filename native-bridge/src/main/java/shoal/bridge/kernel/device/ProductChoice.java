@@ -63,8 +63,8 @@ final class ProductChoice {
                     continue;
                 }
                 if (own != ProductKernels.COMMON && !isLookedAt(own, matrix)) {
-                    continue; // The portable kernels multiply this matrix, so another one of its type may be a better
-                    // test.
+                    // The portable kernels multiply this matrix, so another one of its type may be a better test.
+                    continue;
                 }
                 String difference = own == ProductKernels.COMMON ? null : difference(own, matrix, room);
                 chosen.put(type, difference == null ? own : ProductKernels.COMMON);

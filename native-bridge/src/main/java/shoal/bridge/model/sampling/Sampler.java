@@ -249,8 +249,8 @@ public final class Sampler {
             return new Choice(best, state);
         }
         float mu = mu(mirostat, state);
-        return new Choice(
-                best, new SamplingState(mu + mirostat.eta() * mirostat.tau())); // The token has a surprise of zero.
+        // The token has a surprise of zero.
+        return new Choice(best, new SamplingState(mu + mirostat.eta() * mirostat.tau()));
     }
 
     private void typical(Candidates candidates) {

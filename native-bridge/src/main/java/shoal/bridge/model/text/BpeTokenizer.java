@@ -81,8 +81,9 @@ final class BpeTokenizer implements FragmentTokenizer {
         for (int i = count == 0 ? -1 : 0; i >= 0; i = next[i]) {
             if (pieces[i] < vocabulary.size() && !reserved.test(pieces[i])) {
                 ids.add(pieces[i]);
-            } else { // A reserved or merge-only piece falls back to its bytes. As in llama.cpp, a byte without a token
-                // is lost.
+            } else {
+                // A reserved or merge-only piece falls back to its bytes.
+                // As in llama.cpp, a byte without a token is lost.
                 int end = next[i] < 0 ? count : next[i];
                 for (int j = i; j < end; j++) {
                     int one = pieceOfByte[bytes[j] & 0xff];

@@ -199,8 +199,8 @@ final class WordPieceTokenizer implements Tokenizer {
                 || c >= 0x20000 && c <= 0x2a6df
                 || c >= 0x2a700 && c <= 0x2b73f
                 || c >= 0x2b740 && c <= 0x2b81f
-                || c >= 0x2b920
-                        && c <= 0x2ceaf // A Unicode block begins at 2b820, but the models were trained with this bound.
+                // A Unicode block begins at 2b820, but the models were trained with this bound.
+                || c >= 0x2b920 && c <= 0x2ceaf
                 || c >= 0xf900 && c <= 0xfaff
                 || c >= 0x2f800 && c <= 0x2fa1f;
     }

@@ -113,13 +113,13 @@ final class SeedDirectories {
         Map<Path, Metainfo> told = Map.copyOf(watched);
         vertx.executeBlocking(() -> {
                     store.sweep();
-                    List<Path> orphans =
-                            told.entrySet().stream() // These were known under another path, which no longer holds them.
-                                    .filter(entry -> store.find(entry.getValue().piecesRoot())
-                                                    .isEmpty()
+                    // These were known under another path, which no longer holds them.
+                    List<Path> orphans = told.entrySet().stream()
+                            .filter(entry ->
+                                    store.find(entry.getValue().piecesRoot()).isEmpty()
                                             && Files.isRegularFile(entry.getKey()))
-                                    .map(Map.Entry::getKey)
-                                    .toList();
+                            .map(Map.Entry::getKey)
+                            .toList();
                     orphans.forEach(watch::forget);
                     long begun = System.nanoTime();
                     SeedWatch.Change change = watch.look();

@@ -20,8 +20,8 @@ import shoal.codec.metainfo.Pieces;
 
 /** Writes new files from plans, and hashes them in the same pass. This class is thread-safe. */
 final class LayoutWriter {
-    private static final int BUFFER_BYTES =
-            LargePages.BYTES; // This is a whole number of blocks, and lets the system keep the file in huge pages.
+    // This is a whole number of blocks, and lets the system keep the file in huge pages.
+    private static final int BUFFER_BYTES = LargePages.BYTES;
 
     private final FileHasher hasher;
     private final AtomicLong count = new AtomicLong();

@@ -166,8 +166,8 @@ final class PieceMap implements AutoCloseable {
         }
         ByteBuffer entries = entries(later.toBitSet().stream().toArray());
         logSize = entries.remaining();
-        FileWriter.writeFully(
-                log, entries, 0, dataFile); // This overwrites old entries of the same size, so none is ever lost.
+        // This overwrites old entries of the same size, so none is ever lost.
+        FileWriter.writeFully(log, entries, 0, dataFile);
         log.truncate(logSize);
     }
 
