@@ -7,8 +7,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sequences that wait to be let in. The user who has the fewest running comes next; among equals, who waited longest for a turn. What was
- * put back comes before all.
+ * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one
+ * that has waited longest. Preempted sequences go before all others.
  */
 final class FairQueue {
     private final ArrayDeque<Sequence> again = new ArrayDeque<>();
@@ -25,14 +25,14 @@ final class FairQueue {
         size++;
     }
 
-    /** It was running and is to be first again. */
+    /** Returns a preempted sequence to the head of the queue. */
     void putBack(Sequence sequence) {
         running.merge(sequence.request.user(), -1, FairQueue::sum);
         again.addFirst(sequence);
         size++;
     }
 
-    /** Who comes next, or null. */
+    /** Returns the next sequence, or null. */
     @Nullable Sequence peek() {
         if (!again.isEmpty()) {
             return again.peekFirst();
@@ -49,18 +49,18 @@ final class FairQueue {
         return best == null ? null : best.peekFirst();
     }
 
-    /** Takes out who comes next. */
+    /** Removes the next sequence from the queue. */
     void begin(Sequence sequence) {
         remove(sequence);
         String user = sequence.request.user();
         running.merge(user, 1, FairQueue::sum);
         ArrayDeque<Sequence> others = byUser.remove(user);
         if (others != null) {
-            byUser.put(user, others); // behind the users who have as many
+            byUser.put(user, others); // The user moves behind those with the same count.
         }
     }
 
-    /** One that was running is over. */
+    /** Notes that a running sequence has ended. */
     void ended(Sequence sequence) {
         running.merge(sequence.request.user(), -1, FairQueue::sum);
     }

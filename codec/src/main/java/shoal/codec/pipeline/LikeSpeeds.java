@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Speeds of nodes as they are planned with. Nodes that what was measured does not tell apart count as equally fast, so that noise neither
- * moves layers nor leaves a node out; one of which nothing is known counts as its kind, and else as the one in the middle.
+ * The node speeds that the planner uses. Nodes that the measurements cannot distinguish count as equally fast, so that
+ * noise neither moves layers nor drops a node. An unmeasured node counts like others of its kind, or else like the
+ * median node.
  */
 public final class LikeSpeeds {
     private LikeSpeeds() {}
@@ -21,15 +22,15 @@ public final class LikeSpeeds {
      * What is known of a node.
      *
      * @param kind nodes of one kind have the same processor and kernels
-     * @param measured null if nothing is
+     * @param measured null if it was not measured
      */
     public record Told(NodeId node, String kind, SpeedWindow.@Nullable Estimate measured) {}
 
     /**
-     * What a node is taken for, in bytes of weights that a token passes in a second.
+     * A node's assumed speed, in bytes of weights per second.
      *
-     * @param atLeast what was seen of it
-     * @param atMost what it may reach
+     * @param atLeast its measured speed
+     * @param atMost the speed that it may reach
      * @param guessed whether it was not measured itself
      */
     public record Settled(double bytesPerSecond, double atLeast, double atMost, boolean guessed) {
@@ -62,7 +63,7 @@ public final class LikeSpeeds {
                 continue;
             }
             if (settled.isEmpty() || measured.mayReach() < group) {
-                group = measured.bytesPerSecond(); // as fast as the one before it cannot be
+                group = measured.bytesPerSecond(); // This node cannot be as fast as the previous group.
             }
             settled.put(told.node(), new Settled(group, measured.bytesPerSecond(), measured.mayReach(), false));
         }

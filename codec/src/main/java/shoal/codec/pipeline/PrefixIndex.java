@@ -25,7 +25,7 @@ final class PrefixIndex {
         return holders.contains(sequence);
     }
 
-    /** Nobody can begin as a copy of it any more. */
+    /** Removes a sequence, so that no other can fork from it. */
     void forget(Sequence sequence) {
         holders.remove(sequence);
     }

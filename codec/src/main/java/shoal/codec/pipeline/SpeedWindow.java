@@ -6,33 +6,33 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How fast a machine computes, from many short measurements spread over time. Whatever else the machine does makes a measurement slower
- * and never faster, so the fastest of late counts. How far the truth may lie above it follows from how many there are, and how much they
- * differ: {@link Estimate#mayReach}.
+ * Estimates a machine's speed from many short samples over time. Other load only ever makes a sample slower, so the
+ * fastest recent one counts. The number and spread of the samples bound how much higher the true speed may be:
+ * {@link Estimate#mayReach}.
  */
 public final class SpeedWindow {
-    /** Measurements of this time are one slice, and the fastest of them stands for it. */
+    /** Measurements within this time form one sample, for which the fastest stands. */
     static final long SLICE_NANOS = 2_000_000_000L;
 
-    /** Slices that count; older ones are forgotten. */
+    /** The number of samples that count. Older ones are forgotten. */
     static final int SLICES = 16;
 
-    /** Fewer slices say nothing about each other. */
+    /** Fewer samples than this have no meaningful spread. */
     static final int FEW = 4;
 
-    /** When all count, the truth is never taken to be further away; noise beyond it is a slow machine. */
+    /** The largest uncertainty with a full window. Noise beyond it means a slow machine. */
     static final double MOST_DOUBT = 3;
 
-    /** Until then it may lie further away: a program that has just started also waits for its own compiler. */
+    /** The largest uncertainty before the window is full, since a new process also waits for its JIT compiler. */
     private static final double EARLY_DOUBT = 6;
 
-    /** So far while there are but a few. */
+    /** The uncertainty while there are fewer than {@link #FEW} samples. */
     static final double FIRST_DOUBT = 16;
 
     private static final double LEAST_DOUBT = 1.1;
     private static final double DOUBT_OF_COUNT = 12;
 
-    /** Where slices differ by a factor, all of them may have been held up by this power of it. */
+    /** If samples differ by a factor, all of them may have been slowed by this power of it. */
     private static final double DOUBT_OF_DIFFERENCE = 1.5;
 
     private final double[] speeds = new double[SLICES];
@@ -41,10 +41,10 @@ public final class SpeedWindow {
     private long began;
 
     /**
-     * What is known of a speed.
+     * An estimate of a speed.
      *
-     * @param bytesPerSecond the fastest of late
-     * @param mayReach as fast it may be in truth, at least {@code bytesPerSecond}
+     * @param bytesPerSecond the fastest recent sample
+     * @param mayReach the upper bound of the true speed, at least {@code bytesPerSecond}
      */
     public record Estimate(long bytesPerSecond, long mayReach) {
         public Estimate {
@@ -52,19 +52,23 @@ public final class SpeedWindow {
             requireRange("bytes per second that may be", mayReach, bytesPerSecond, Long.MAX_VALUE / 1_000);
         }
 
-        /** One that a machine tells of itself; more doubt than there can be is not believed. */
+        /** Returns an estimate that a machine reported, with its uncertainty capped at the possible maximum. */
         public static Estimate told(long bytesPerSecond, long mayReach) {
             return new Estimate(
                     bytesPerSecond, Math.min(mayReach, doubtful(bytesPerSecond).mayReach()));
         }
 
-        /** One that stands alone: nobody knows how busy the machine was. */
+        /** Returns the estimate for a single sample, taken under an unknown load. */
         public static Estimate doubtful(long bytesPerSecond) {
             return new Estimate(bytesPerSecond, Math.round(bytesPerSecond * FIRST_DOUBT));
         }
     }
 
-    /** A measurement of a time in which at least so much was computed. @param nowNanos never going back */
+    /**
+     * Adds a measurement, which is a lower bound of the speed.
+     *
+     * @param nowNanos must never decrease
+     */
     public void add(double bytesPerSecond, long nowNanos) {
         if (!(bytesPerSecond >= 1) || bytesPerSecond > Long.MAX_VALUE / 1_000_000) {
             return; // a clock that jumped
@@ -79,12 +83,12 @@ public final class SpeedWindow {
         }
     }
 
-    /** Slices that were measured of late. */
+    /** Returns the number of recent samples. */
     public int slices() {
         return count;
     }
 
-    /** What all slices say together; null before the first. */
+    /** Returns the estimate from all samples, or null before the first. */
     public @Nullable Estimate estimate() {
         if (count == 0) {
             return null;

@@ -5,8 +5,8 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * How many sources have each piece, and for each such number the set of its pieces, so that the rarest of any set are found 64 at a time.
- * A change takes constant time. Whoever has everything is one number for all pieces.
+ * How many sources have each piece, and for each such number the set of its pieces, so that the rarest of any set are
+ * found 64 at a time. A change takes constant time. Sources that have everything share one counter for all pieces.
  */
 public final class Availability {
     private final int[] counts;
@@ -22,7 +22,7 @@ public final class Availability {
         ofCount.add(all);
     }
 
-    /** A source appears that has these pieces. */
+    /** Adds a source that has these pieces. */
     public void add(BitSet pieces) {
         if (pieces.cardinality() == counts.length) {
             wholes++;
@@ -33,7 +33,7 @@ public final class Availability {
         }
     }
 
-    /** A source goes that has these pieces. */
+    /** Removes a source that has these pieces. */
     public void remove(BitSet pieces) {
         if (pieces.cardinality() == counts.length && wholes > 0) {
             wholes--;
@@ -59,7 +59,7 @@ public final class Availability {
         return counts[piece] + wholes;
     }
 
-    /** Leaves of these pieces only those that the fewest sources have. */
+    /** Reduces the set to the pieces that the fewest sources have. */
     public void keepRarest(BitSet pieces) {
         for (BitSet each : ofCount) {
             if (each.intersects(pieces)) {
@@ -83,7 +83,7 @@ public final class Availability {
             if (wholes == 0) {
                 throw new IllegalStateException("piece " + piece + " is given back more often than it was had");
             }
-            wholes--; // one of those who had everything is counted piece by piece from now on
+            wholes--; // One complete source is counted piece by piece from now on.
             for (int p = 0; p < counts.length; p++) {
                 raise(p);
             }

@@ -2,7 +2,10 @@ package shoal.bridge.hash;
 
 import java.lang.foreign.MemorySegment;
 
-/** The part of BLAKE3 that can be done side by side: chaining values of whole chunks and of parents (paper, sections 2.4, 2.5). */
+/**
+ * The part of BLAKE3 that can be done in parallel lanes: chaining values of whole chunks and of parents (paper,
+ * sections 2.4, 2.5).
+ */
 sealed interface ChunkHasher {
     int CHUNK_BYTES = 1024;
     int BLOCK_BYTES = 64;
@@ -11,7 +14,7 @@ sealed interface ChunkHasher {
     int CHUNK_END = 2;
     int PARENT = 4;
 
-    /** Chaining values of count whole chunks that lie one behind the other and have the numbers from counter on. */
+    /** Chaining values of count whole chunks that lie consecutively and have the numbers from counter on. */
     void chunks(MemorySegment input, int count, long counter, MemorySegment values);
 
     /** Chaining values of count parents; children holds two values for each. Values may be children itself. */

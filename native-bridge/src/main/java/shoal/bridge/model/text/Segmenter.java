@@ -83,7 +83,7 @@ final class Segmenter {
         return fragments;
     }
 
-    /** Adds the leftmost-longest matches to the fragments, and hands on the runs of text between them in order. */
+    /** Adds the leftmost-longest matches to the fragments, and passes on the runs of text between them in order. */
     private void cut(
             String text, Trie tokens, boolean parseSpecial, List<Fragment> fragments, Consumer<String> between) {
         int done = 0;

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
 
 /**
- * Finds out which forms of messages a template reads, by rendering small conversations and looking for their texts in the result.
- * Results are remembered. For one thread.
+ * Finds out which forms of messages a template reads, by rendering small conversations and looking for their texts in
+ * the result. Results are cached. This class is not thread-safe.
  */
 final class TemplateProbe {
     static final String FIRST = "probeAlpha";

@@ -92,7 +92,7 @@ final class HubSettings {
                 return new WebClient(environment, Tokens.NONE.with(origin, token()));
             }
         } catch (URISyntaxException malformed) {
-            // The message below covers this too.
+            // The message below covers this case too.
         }
         throw new MalformedException("HF_ENDPOINT is '" + WebAddress.shown(endpoint())
                 + "'. Set it to an address that begins with https://, or unset it.");

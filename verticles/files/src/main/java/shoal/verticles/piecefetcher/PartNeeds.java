@@ -18,7 +18,10 @@ import shoal.codec.swarm.Bitfield;
 import shoal.verticles.bus.Local;
 import shoal.verticles.store.StoredFile;
 
-/** Which pieces a part of a file needs, as far as what is here tells: of a model, the header says where the layers lie. Blocking. */
+/**
+ * Determines the pieces that a part of a file needs, as far as the data so far shows. A model's header gives the places
+ * of its layers. All methods block.
+ */
 final class PartNeeds {
     private static final long FIRST_BYTES = 256 << 10;
 
@@ -27,7 +30,7 @@ final class PartNeeds {
     /** @param isLast whether nothing more is needed when these are here */
     record Need(Bitfield pieces, boolean isLast) {}
 
-    /** @throws MalformedException if it is no model, or has not the layers */
+    /** @throws MalformedException if it is no model, or lacks the layers */
     static Need of(StoredFile file, Local.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {

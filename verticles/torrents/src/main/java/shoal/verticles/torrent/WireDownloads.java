@@ -67,7 +67,7 @@ final class WireDownloads {
             receivedBytes += piece.block().size();
             swarm.countDownloaded(piece.block().size());
         } else if (--unaskedAllowed < 0) {
-            throw new MalformedException("it sends pieces that nobody asked for");
+            throw new MalformedException("it sends pieces that were not requested");
         }
     }
 
@@ -84,7 +84,7 @@ final class WireDownloads {
         session.wire.send(new PeerMessage.Cancel(block));
     }
 
-    /** Hands on what has become whole, and fills the peer's queue again. */
+    /** Delivers the completed data, and refills the peer's request queue. */
     void flush() {
         int said = session.extensions().maxRequests();
         // One place stays free, since Transmission rejects the request that fills its queue.

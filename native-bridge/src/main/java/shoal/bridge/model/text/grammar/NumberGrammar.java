@@ -44,7 +44,7 @@ final class NumberGrammar {
                     maxOpen);
         }
 
-        /** The least whole number within, or null for no limit. */
+        /** Returns the smallest integer within the limits, or null if there is no lower limit. */
         @Nullable BigInteger least() {
             if (min == null) {
                 return null;

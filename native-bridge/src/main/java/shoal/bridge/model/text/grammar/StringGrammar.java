@@ -25,7 +25,10 @@ final class StringGrammar {
     private static final Map<String, String> FORMATS =
             Map.of("date", DATE, "time", TIME, "date-time", DATE + "T" + TIME, "uuid", UUID);
 
-    /** pydantic 2.12 begins a Decimal's pattern so. Some of those lack their last anchor, and would allow "12 apples". */
+    /**
+     * pydantic 2.12 begins a Decimal's pattern with this. Some of those lack their last anchor, and would allow "12
+     * apples".
+     */
     private static final String PYDANTIC_DECIMAL = "^(?!^[-+.]*$)";
 
     private record Constraints(
@@ -40,7 +43,7 @@ final class StringGrammar {
         this.rules = rules;
     }
 
-    /** Returns the name of a rule for the strings that the schema allows, but for the excluded ones. */
+    /** Returns the name of a rule for the strings that the schema allows, except the excluded ones. */
     String gbnf(Map<String, @Nullable Object> schema, Set<String> excluded) {
         return made.computeIfAbsent(
                 constraints(schema, excluded), wanted -> rules.add("\"\\\"\" (" + content(wanted) + ") \"\\\"\""));

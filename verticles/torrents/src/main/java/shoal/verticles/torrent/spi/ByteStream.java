@@ -22,7 +22,7 @@ public interface ByteStream {
     /** Takes bytes as they come. They are held back until this is called, and a buffer is valid until the handler returns. */
     void onBytes(Consumer<ByteBuffer> handler);
 
-    /** The handler gets the reason, once, whoever ended the stream; also if it has ended already. */
+    /** The handler gets the reason once, whichever side ended the stream, and also if it has already ended. */
     void onClose(Consumer<String> handler);
 
     /** Queues bytes, which must stay as they are until the future completes. It completes when the transport has taken them. */
