@@ -1,4 +1,4 @@
-# The schedule of ./shoal test, which sources this file for run_suite and lends it home, need_maven and take_notes.
+# The schedules of ./shoal lint and ./shoal test. The script sources this file for run_lint and run_suite, and lends it home, need_maven and take_notes.
 # shellcheck shell=bash
 
 logs=${home:?}/target/suite
@@ -50,17 +50,29 @@ summarise() { # writes the seconds of each test class, slowest first, and names 
   printf 'The suite %s in %d min %d s. target/suite/times.txt has the time of each class.\n' "$1" $((SECONDS / 60)) $((SECONDS % 60))
 }
 
-run_suite() { # MAVEN_OPTION…
+begin() {
   need_maven
   cd "$home" || exit
-  rm -rf "$logs" {.,verticles}/*/target/{surefire,failsafe}-reports
+  rm -rf "$logs"
   mkdir -p "$logs"
   trap stop_lanes EXIT
+}
+
+run_lint() {
+  begin
+  rm -rf {.,verticles}/*/target/maven-status # Maven would not compile, and so not analyse, what it has built before.
+  lane format 0 spotless:check
+  lane analysis 0 -Pchecks -Dspotless.check.skip -Dmaven.antrun.skip compile
+  await_lanes
+}
+
+run_suite() { # MAVEN_OPTION…
+  begin
+  rm -rf {.,verticles}/*/target/{surefire,failsafe}-reports
   export no_proxy=localhost,127.0.0.1,::1,${no_proxy:-${NO_PROXY:-}} # A proxy cannot reach the servers of the tests.
 
-  echo "First: format, compilation, static analysis and the house rules."
-  lane format 5 spotless:check
-  lane rules 0 -Pchecks -Dspotless.check.skip -Dmaven.antrun.skip -Dtest=$house_tests test
+  echo "First: compilation and the house rules."
+  lane rules 0 -Dmaven.antrun.skip -Dtest=$house_tests test
   # Maven would compile nothing else meanwhile. What the compiler says waits for the lanes' reports.
   sh native-bridge/src/main/c/build.sh native-bridge/target/{classes/native,c} >"$logs/c.log" 2>&1
   await_lanes || exit

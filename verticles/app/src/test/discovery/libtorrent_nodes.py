@@ -14,6 +14,7 @@ Each line of standard input is an order, and is answered by a line that begins w
 import hashlib
 import os
 import sys
+import threading
 import time
 
 import libtorrent as lt
@@ -77,6 +78,13 @@ def add(session, params, folder):
     return session.add_torrent(params)
 
 
+def keep_announcing(handle):
+    """A single announce can be lost in a DHT that still forms, and libtorrent's next one comes after 15 minutes."""
+    while True:
+        handle.force_dht_announce()
+        time.sleep(2)
+
+
 def seed(session, path):
     files = lt.file_storage()
     lt.add_files(files, path)
@@ -86,7 +94,7 @@ def seed(session, path):
     params.ti = lt.torrent_info(torrent.generate())
     handle = add(session, params, os.path.dirname(path))
     wait(session, lambda alert: isinstance(alert, lt.torrent_finished_alert) and alert.handle == handle)
-    handle.force_dht_announce()
+    threading.Thread(target=keep_announcing, args=(handle,), daemon=True).start()
     return lt.make_magnet_uri(params.ti)
 
 

@@ -51,7 +51,8 @@ public final class HolderTable {
         boolean silent;
         boolean gone;
 
-        @Nullable Long liedNanos;
+        @Nullable
+        Long liedNanos;
 
         boolean isSuspect(long nowNanos) {
             return silent || hasLied(nowNanos);

@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -92,6 +93,7 @@ class KernelAgreementTest {
 
     /** C1 gives up on a loop that asks for too much, C2 then never sees it, and it is five hundred times slower. */
     @Test
+    @Tag("slow")
     void noLoopIsTooLargeToBeCompiled() throws Exception {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -118,7 +120,9 @@ class KernelAgreementTest {
 
     /** A width beyond the processor's would only repeat the widest one. */
     static IntStream vectorBytes() {
-        return IntStream.of(16, 32, 64).filter(bytes -> bytes == 16 || 8 * bytes <= VectorOperations.vectorBits());
+        return IntStream.of(16, 32, 64)
+                .filter(bytes ->
+                        bytes == 16 || Boolean.getBoolean("shoal.full") && 8 * bytes <= VectorOperations.vectorBits());
     }
 
     /** Other vector widths need another JVM: this one's width is fixed. */

@@ -17,6 +17,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.ffm.InstructionSet;
@@ -42,6 +43,7 @@ class NeonAgreementTest {
     Path folder;
 
     @Test
+    @Tag("slow")
     void multipliesAndAttendsAsTheOracle() throws IOException, InterruptedException {
         for (String program : List.of(COMPILER, EMULATOR)) {
             boolean there = Stream.of(System.getenv("PATH").split(File.pathSeparator))

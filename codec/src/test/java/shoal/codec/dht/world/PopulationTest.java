@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.sim.SeedSource;
 
@@ -12,7 +13,8 @@ class PopulationTest {
 
     /** One network serves all aims, since growing it is half the cost. So its churn comes on top of the liars. */
     @ParameterizedTest
-    @SeedSource(value = 3, quick = 1)
+    @Tag("slow")
+    @SeedSource(3)
     void aThousandNodesFindTheirRecordsAmongLiarsAndUnderChurn(long seed) {
         var population = new Population(seed, NODES, List.of(Liars.Lie.EACH_OTHER));
         long joining = population.messagesSent();

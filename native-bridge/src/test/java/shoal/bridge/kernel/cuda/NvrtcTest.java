@@ -6,9 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.kernel.device.KernelUnit;
 import shoal.codec.gguf.GgmlType;
 
@@ -45,12 +46,16 @@ class NvrtcTest {
         assertTrue(compiler().ptx(new KernelUnit.Hybrid(), 90).contains(".entry attend_rows("));
     }
 
+    /** Without --full, one quantised type and one of 16 bits stand for the others. */
+    static Stream<String> types() {
+        return Stream.of("Q4_K", "BF16", "Q8_0", "Q6_K", "Q5_1", "MXFP4", "F16", "F32")
+                .limit(Boolean.getBoolean("shoal.full") ? Long.MAX_VALUE : 2);
+    }
+
     @ParameterizedTest
-    @EnumSource(names = {"Q8_0", "Q4_K", "Q6_K", "Q5_1", "MXFP4", "F16", "BF16", "F32"})
+    @MethodSource("types")
     void compilesProducts(GgmlType type) {
-        // Without --full, one quantised type and one of 16 bits stand for the others on the older architecture.
-        boolean both = Boolean.getBoolean("shoal.full") || type == GgmlType.Q4_K || type == GgmlType.BF16;
-        for (int architecture : both ? new int[] {75, 90} : new int[] {90}) {
+        for (int architecture : new int[] {75, 90}) {
             String ptx = compiler().ptx(new KernelUnit.Products(type), architecture);
             boolean own = type.blockValues() > 1 && architecture >= 80;
             boolean tensor = type.blockValues() == 1 && type != GgmlType.F32 && architecture >= 80;

@@ -10,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -179,6 +180,7 @@ public class DeviceAttentionTest extends DeviceTesting {
 
     /** So long that several groups share a head, where tokens are few: more than two partitions, and a window that begins within one. */
     @Test
+    @Tag("slow")
     void longContextsDoNotDependOnHowTheyAreShared() {
         int width = 6 * 16;
         int positions = 540;

@@ -34,13 +34,11 @@ import shoal.codec.gguf.GgmlType;
 public class DeviceKernelsTest extends DeviceTesting {
     private static final int HIDDEN = 96;
 
-    /** Each type is compiled by itself, so without --full one type each of IQ1, IQ2 and IQ3 stands for the others. */
+    /** Each type is compiled by itself, so without --full one type of each layout stands for the others. */
     public static Set<GgmlType> types() {
-        Set<GgmlType> types = EnumSet.copyOf(new ScalarOperations().types());
-        if (!Boolean.getBoolean("shoal.full")) {
-            types.removeAll(Set.of(GgmlType.IQ3_S, GgmlType.IQ2_S, GgmlType.IQ2_XXS, GgmlType.IQ1_S));
-        }
-        return types;
+        return Boolean.getBoolean("shoal.full")
+                ? EnumSet.copyOf(new ScalarOperations().types())
+                : EnumSet.of(GgmlType.F32, GgmlType.F16, GgmlType.Q8_0, GgmlType.Q4_K, GgmlType.MXFP4, GgmlType.IQ2_XS);
     }
 
     @Test

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.KernelChoice;
@@ -83,6 +84,7 @@ final class DeviceLostIT {
     }
 
     @Test
+    @Tag("slow")
     void anAnswerOutlivesItsDevice() throws Exception {
         Path library = breakingLibrary();
         Path broken = directory.resolve("broken");

@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
@@ -90,6 +91,7 @@ final class GuestsIT {
     }
 
     @Test
+    @Tag("slow")
     void noAnswerNoticesThatMachinesFreezeRestAndLeave() throws Exception {
         String base = coordinator.awaitEvent("ready").path("api").asString();
         try (var streams = new Streams(base, TOKENS)) {

@@ -58,6 +58,7 @@ final class PublishedModelsIT {
     }
 
     @Test
+    @Tag("slow")
     void smolLm2AnswersAlikeOverASwarm() throws IOException {
         PublishedModels.requireSmol();
         JsonNode alone = askSmol("How do bees make honey?");

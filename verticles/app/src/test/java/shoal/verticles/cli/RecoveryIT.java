@@ -75,6 +75,7 @@ final class RecoveryIT {
         var coordinator = program.role(
                 "coordinator", "coordinator", "--port", "0", "--bootstrap", bootstrap, "--set", "coordinator.nodes=3");
         Map<String, Program.Running> nodes = new HashMap<>();
+        // A node with the Vector API's kernels needs C2, which doubles the cost, so it joins only with --full.
         for (int i = 0; i < 3; i++) {
             var node = program.role(
                     "node" + i,
@@ -84,7 +85,7 @@ final class RecoveryIT {
                     "--bootstrap",
                     bootstrap,
                     "--set",
-                    "compute.kernels=" + (i == 1 ? "vector" : "auto"));
+                    "compute.kernels=" + (i == 1 && Boolean.getBoolean("shoal.full") ? "vector" : "auto"));
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
         base = coordinator.awaitEvent("ready").path("api").asString();

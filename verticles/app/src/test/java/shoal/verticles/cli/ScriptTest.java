@@ -63,8 +63,7 @@ final class ScriptTest {
 
     @ParameterizedTest
     @CsvSource({
-        "format,spotless:check,false",
-        "rules,-Pchecks,false",
+        "rules,=HouseTest,false",
         "jars,package,false",
         "compute,=shoal/codec,true",
         "network,tier=1,true",
@@ -76,6 +75,14 @@ final class ScriptTest {
         String said = run("C.UTF-8", "test", 1);
         assertTrue(said.contains("the reason\n" + lane + " FAILED"), said);
         assertEquals(testsRun, Files.exists(directory.resolve("target/suite/compute.log")), said);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"format,spotless:check", "analysis,-Pchecks"})
+    void eitherLaneFailsTheLint(String lane, String argument) throws Exception {
+        program("bin/mvn", "case $* in *" + argument + "*) exit 3 ;; esac");
+        String said = run("C.UTF-8", "lint", 1);
+        assertTrue(said.contains(lane + " FAILED"), said);
     }
 
     /** The lanes go on after a module has failed, and Maven then exits with 0. */

@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -53,6 +54,7 @@ final class SeveralModelsIT {
     }
 
     @Test
+    @Tag("slow")
     void eitherDoorLeadsToBoth() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         var models = new LinkedHashMap<String, Path>();

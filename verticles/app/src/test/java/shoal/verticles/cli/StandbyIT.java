@@ -9,6 +9,7 @@ import java.util.Random;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -67,6 +68,7 @@ final class StandbyIT {
     }
 
     @Test
+    @Tag("slow")
     void answersGoOnWhenTheirCoordinatorFreezesOrIsKilled() throws Exception {
         swarm();
         try (var atFirst = new Streams(api(first), TOKENS, true);

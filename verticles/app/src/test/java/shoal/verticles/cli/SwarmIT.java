@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
@@ -41,6 +42,7 @@ final class SwarmIT {
 
     /** A seed directory with one unsplit model is enough: the coordinator cuts it, and each node fetches its layers only. */
     @Test
+    @Tag("slow")
     void anUnsplitModelIsCutByLayersOverIpv6BehindASecret() throws Exception {
         Path seeds = Files.createDirectories(directory.resolve("seeds"));
         Files.copy(Program.MODEL, seeds.resolve("stories.gguf"));

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
@@ -38,12 +39,14 @@ class DelayedPathTest {
     Path directory;
 
     @Test
+    @Tag("slow")
     void aFileTakesAtLeastFourFifthsOfThePath() throws Exception {
         isUsed(0, SIZE, 0.8);
     }
 
     /** As over a bad radio link: who takes each loss for a full path hardly gets anywhere. */
     @Test
+    @Tag("slow")
     void aPathThatLosesOneDatagramInTwentyIsUsedToo() throws Exception {
         isUsed(0.05, SIZE / 4, 0.2);
     }

@@ -45,7 +45,8 @@ final class NumberGrammar {
         }
 
         /** Returns the smallest integer within the limits, or null if there is no lower limit. */
-        @Nullable BigInteger least() {
+        @Nullable
+        BigInteger least() {
             if (min == null) {
                 return null;
             }
@@ -53,7 +54,8 @@ final class NumberGrammar {
             return minOpen && new BigDecimal(up).compareTo(min) == 0 ? up.add(BigInteger.ONE) : up;
         }
 
-        @Nullable BigInteger greatest() {
+        @Nullable
+        BigInteger greatest() {
             if (max == null) {
                 return null;
             }

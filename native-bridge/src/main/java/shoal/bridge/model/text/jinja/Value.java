@@ -164,7 +164,8 @@ sealed interface Value {
         final int depth;
         int index;
 
-        @Nullable Value changed;
+        @Nullable
+        Value changed;
 
         final @Nullable Function recursion;
 

@@ -30,9 +30,8 @@ import tools.jackson.databind.json.JsonMapper;
 /** Tells which node would compute what, how fast that would be, and what each node is worth. */
 @Command(
         name = "plan",
-        description =
-                "Show the placement of layers, the expected time per token, and what each node adds: "
-                        + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
+        description = "Show the placement of layers, the expected time per token, and what each node adds: "
+                + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
