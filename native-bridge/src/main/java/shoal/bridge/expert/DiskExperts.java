@@ -60,12 +60,13 @@ public final class DiskExperts implements ExpertSource {
     }
 
     private static Opened open(Path path, boolean direct) throws IOException {
-        if (direct && ExpertBuffer.BLOCK % Files.getFileStore(path).getBlockSize() == 0) {
-            try {
+        try {
+            if (direct && ExpertBuffer.BLOCK % Files.getFileStore(path).getBlockSize() == 0) {
                 return new Opened(FileChannel.open(path, StandardOpenOption.READ, directOption()), true);
-            } catch (IOException | UnsupportedOperationException | ReflectiveOperationException _) {
-                // Some file systems refuse direct reads; a plain one gives the same bytes.
             }
+        } catch (IOException | UnsupportedOperationException | ReflectiveOperationException _) {
+            // Some file systems refuse direct reads, and a chroot hides the block size. A plain read gives the same
+            // bytes.
         }
         return new Opened(FileChannel.open(path, StandardOpenOption.READ), false);
     }

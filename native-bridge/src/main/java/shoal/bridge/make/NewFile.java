@@ -47,7 +47,7 @@ final class NewFile implements AutoCloseable {
             throw new IOException(folder + " does not exist; make that folder, or name another one.");
         }
         removeAbandoned(folder, name.toString());
-        long free = Files.getFileStore(folder).getUsableSpace();
+        long free = folder.toFile().getUsableSpace();
         if (free < size) {
             throw new IOException(String.format(
                     Locale.ROOT,

@@ -4,7 +4,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -39,7 +38,7 @@ public final class Redemption {
     public static SwarmBook redeem(InvitationCode code, boolean standsBy, MachineSettings settings) throws IOException {
         Identity key = SwarmBook.machineKey(settings.store());
         List<Endpoint> own = settings.addresses(settings.nodePort(key.nodeId()));
-        long room = standsBy ? Files.getFileStore(settings.store()).getUsableSpace() : 0;
+        long room = standsBy ? settings.store().toFile().getUsableSpace() : 0;
         var wish = new Frame.Redeem(
                 code.ticket(),
                 Member.nameOf(settings.machineName()),

@@ -1,7 +1,6 @@
 package shoal.verticles.hub;
 
 import java.io.IOException;
-import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -11,18 +10,23 @@ import java.util.Objects;
 
 /** The bytes that a job will write, added up for each file system. */
 final class DiskSpace {
-    private final Map<FileStore, Need> needs = new LinkedHashMap<>();
+    private final Map<Object, Need> needs = new LinkedHashMap<>();
 
     private record Need(Path folder, long bytes) {}
 
     /** @param folder need not exist yet */
     DiskSpace add(Path folder, long bytes) throws IOException {
         Path existing = writableAncestor(folder);
-        needs.merge(
-                Files.getFileStore(existing),
-                new Need(existing, bytes),
-                (a, b) -> new Need(a.folder, a.bytes + b.bytes));
+        needs.merge(fileSystem(existing), new Need(existing, bytes), (a, b) -> new Need(a.folder, a.bytes + b.bytes));
         return this;
+    }
+
+    private static Object fileSystem(Path folder) {
+        try {
+            return Files.getFileStore(folder);
+        } catch (IOException inChroot) {
+            return "the root";
+        }
     }
 
     /** The nearest folder on the way to this one that exists. It throws if nothing can be made there. */
@@ -39,9 +43,8 @@ final class DiskSpace {
     }
 
     void require(String model) throws IOException {
-        for (var entry : needs.entrySet()) {
-            long free = entry.getKey().getUsableSpace();
-            Need need = entry.getValue();
+        for (Need need : needs.values()) {
+            long free = need.folder.toFile().getUsableSpace();
             if (free < need.bytes) {
                 throw new IOException(
                         model + " needs " + format(need.bytes) + " on the disk of " + need.folder + ", which has "

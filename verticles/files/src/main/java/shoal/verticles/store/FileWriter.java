@@ -151,7 +151,8 @@ public final class FileWriter {
      * @param promised the bytes that they will still write
      */
     static void requireSpace(Path directory, long needed, long promised, String what) throws IOException {
-        long found = Files.getFileStore(directory).getUsableSpace();
+        // Files.getFileStore would fail in a chroot, where no mount point lies above the directory.
+        long found = directory.toRealPath().toFile().getUsableSpace();
         if (found - promised < needed) {
             throw new IOException(String.format(
                     Locale.ROOT,

@@ -283,7 +283,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         String remedy = "Choose another with --set store.directory=DIR.";
         try {
-            long free = Files.getFileStore(at).getUsableSpace();
+            long free = at.toRealPath().toFile().getUsableSpace();
             String found = directory + ": " + mib(free) + " free";
             if (!Files.isDirectory(at) || !Files.isWritable(at)) {
                 not(Verdict.MISSING, "disk", at + " may not be written", remedy);
