@@ -46,14 +46,15 @@ import shoal.codec.wire.SignedRecord;
 import shoal.verticles.config.TextFile;
 
 /**
- * A P-256 key pair and its self-signed certificate. (Ed25519 certificates fail in the QUIC library's handshake.) Kept as PEM in
- * one file that only its owner may read; lost with it is the node's id, nothing else.
+ * A P-256 key pair and its self-signed certificate. (Ed25519 certificates fail in the QUIC library's handshake.) Both are kept
+ * as PEM in one file that only its owner may read. Losing the file loses the node's id and nothing else.
  */
 public final class Identity implements Signer {
     private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
+    private static final int SET_GROUP_ID = 02000;
 
     /**
-     * A key is as good as it is kept, whatever clocks say: valid from before Shoal was, and until the day that means never (RFC 5280,
+     * A wrong clock must not invalidate a key, so the certificate is valid from 2020 until the date that means no expiry (RFC 5280,
      * 4.1.2.5).
      */
     private static final Time ALWAYS = new Time(ASN1UTCTime.getInstance(encoded(BERTags.UTC_TIME, "200101000000Z")));
@@ -128,7 +129,20 @@ public final class Identity implements Signer {
         return read(file);
     }
 
+    /**
+     * Kubernetes makes all files of a volume group-writable when it mounts the volume for an {@code fsGroup}, and marks the folders
+     * set-group-id. That is undone here, or a pod would start only once.
+     */
+    private static void undoVolumeGroup(Path file) throws IOException {
+        if (file.getFileSystem().supportedFileAttributeViews().contains("unix")
+                && Files.getPosixFilePermissions(file).equals(PosixFilePermissions.fromString("rw-rw----"))
+                && ((int) Files.getAttribute(file.toAbsolutePath().getParent(), "unix:mode") & SET_GROUP_ID) != 0) {
+            Files.setPosixFilePermissions(file, OWNER_ONLY);
+        }
+    }
+
     private static Identity read(Path file) throws IOException {
+        undoVolumeGroup(file);
         if (supportsPosix(file)
                 && Files.getPosixFilePermissions(file).stream()
                         .anyMatch(permission -> !OWNER_ONLY.contains(permission))) {
