@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What a hello or welcome of {@link Protocol#V2} can announce. A reader passes over names that it does not know. */
+/** What a hello or welcome of {@link Protocol#V2} can announce. A reader ignores names that it does not know. */
 public enum Feature {
     /** The sender wants a connection on the side, and accepts that it may have no rights on it. */
     GUEST(null),
@@ -23,7 +23,9 @@ public enum Feature {
     /** The sender knows {@link StreamKind#PREFIX} and {@link StreamKind#PREFILL}; it may still refuse them. */
     PREFIXES(null),
     /** The sender takes {@link StreamKind#AUDIT}; a coordinator also gives receipts. */
-    AUDIT(null);
+    AUDIT(null),
+    /** The sender accepts {@link Frame.ExportSpans} and {@link Frame.DoorTrace}, whether or not it exports traces. */
+    TRACES(null);
 
     private final @Nullable StreamKind stream;
 

@@ -715,6 +715,19 @@ public sealed interface Frame {
     }
 
     /**
+     * Asks a node with {@link Feature#TRACES} to export spans for the work that its stages have done on a sequence since the last such
+     * frame. It follows the work, so that the token path carries no trace context.
+     *
+     * @param withDecode false at the first token, when only the prefill is complete
+     */
+    record ExportSpans(long pipeline, long session, TraceContext parent, boolean withDecode) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.EXPORT_SPANS;
+        }
+    }
+
+    /**
      * The coordinator names to a stage the node that stands by for it, which gets copies of its keys and values while there is nothing
      * better to do.
      *
@@ -1231,6 +1244,14 @@ public sealed interface Frame {
         @Override
         public FrameType type() {
             return FrameType.DOOR_ASK;
+        }
+    }
+
+    /** Gives the trace of the {@link DoorAsk} that follows. Only a peer with {@link Feature#TRACES} gets it. */
+    record DoorTrace(TraceContext parent) implements Frame {
+        @Override
+        public FrameType type() {
+            return FrameType.DOOR_TRACE;
         }
     }
 

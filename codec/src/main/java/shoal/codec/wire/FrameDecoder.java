@@ -358,6 +358,10 @@ public final class FrameDecoder {
                                 3,
                                 () -> new ExpertUse(
                                         ExpertId.read(c), (int) c.readVarint("tokens", 1, Integer.MAX_VALUE))));
+            case EXPORT_SPANS ->
+                new Frame.ExportSpans(
+                        c.readLong("pipeline"), c.readLong("session"), TraceContext.read(c), readFlag(c, "decode"));
+            case DOOR_TRACE -> new Frame.DoorTrace(TraceContext.read(c));
             case BARRIER ->
                 new Frame.Barrier(
                         c.readLong("pipeline"), readEpoch(c), c.readUnsignedShort("stage"), c.readInt("number"));

@@ -221,6 +221,11 @@ public final class FrameEncoder {
                 w.putLong(f.finished()).putVarint(f.usage().size());
                 f.usage().forEach(use -> use.id().writeTo(w).putVarint(use.tokens()));
             }
+            case Frame.ExportSpans f -> {
+                f.parent().write(w.putLong(f.pipeline()).putLong(f.session()));
+                w.putByte(f.withDecode() ? 1 : 0);
+            }
+            case Frame.DoorTrace f -> f.parent().write(w);
             case Frame.Barrier f ->
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())

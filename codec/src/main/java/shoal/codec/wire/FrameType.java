@@ -54,6 +54,7 @@ public enum FrameType {
     BARRIER(0xd0, StreamKind.STAGE, 32),
     EXPERT_WISH(0xd1, StreamKind.STAGE, 65 * 1024),
     EXPERT_REPORT(0xd2, StreamKind.STAGE, 132 * 1024),
+    EXPORT_SPANS(0xd3, StreamKind.STAGE, 48),
     GENERATE(
             0x40,
             StreamKind.GENERATE,
@@ -85,6 +86,7 @@ public enum FrameType {
     DOOR_ASK(0x70, StreamKind.DOOR, Frame.DoorAsk.MAX_BODY_BYTES + 16 * 1024),
     DOOR_HEAD(0x71, StreamKind.DOOR, 2 * 1024),
     DOOR_BYTES(0x72, StreamKind.DOOR, Frame.DoorBytes.MAX_BYTES),
+    DOOR_TRACE(0x73, StreamKind.DOOR, 32),
     ENVELOPE(0xa0, StreamKind.COMMAND, Frame.Envelope.MAX_BYTES + 8),
     REDEEM(0xa1, StreamKind.MEMBERS, 4 * 1024),
     ADMITTED(0xa2, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 2048),
