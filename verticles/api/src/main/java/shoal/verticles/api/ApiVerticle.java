@@ -5,11 +5,15 @@ import io.vertx.core.Handler;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
+import io.vertx.ext.web.Route;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.BodyHandler;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +27,7 @@ import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Failures;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.KeepAlive;
+import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
 import shoal.verticles.api.ollama.OllamaRoutes;
 import shoal.verticles.api.openai.OpenAiRoutes;
@@ -37,8 +42,9 @@ import shoal.verticles.api.routing.WakeFirst;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.trace.Tracer;
 
-/** The HTTP server of a coordinator, or a member's gateway to one: it mounts each vendor's routes behind the checks of who may ask. */
+/** The HTTP server of a coordinator, or a member's gateway to one: it mounts each vendor's routes behind the access checks. */
 public final class ApiVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ApiVerticle.class);
 
@@ -49,6 +55,8 @@ public final class ApiVerticle extends VerticleBase {
     private final @Nullable String key;
     private final Duration keepAlive;
     private final PeerRoute peerRoute;
+    private Tracer tracer = Tracer.OFF;
+    private List<Route> mounted = List.of();
     private boolean isGateway;
     private int port;
 
@@ -72,6 +80,12 @@ public final class ApiVerticle extends VerticleBase {
         var server = new ApiVerticle(endpoint, bus, profile, key);
         server.isGateway = true;
         return server;
+    }
+
+    /** Call it before the verticle is deployed. */
+    public ApiVerticle tracedBy(Tracer given) {
+        tracer = given;
+        return this;
     }
 
     @Override
@@ -99,6 +113,11 @@ public final class ApiVerticle extends VerticleBase {
         return "http://" + host + ":" + port + "/v1";
     }
 
+    /** Lets a test compare the routes with those of earlier versions. */
+    List<Route> mounted() {
+        return mounted;
+    }
+
     private Router routes(DoorServer inner) {
         var metrics = new ApiMetrics();
         var bodies = new JsonBodies(vertx);
@@ -113,6 +132,10 @@ public final class ApiVerticle extends VerticleBase {
         router.get("/health").method(HttpMethod.HEAD).handler(status::health);
         new PageFiles(peerRoute.sources()).mount(router);
         router.route().handler(access::checkKey);
+        var traced = new HashSet<String>();
+        if (tracer.isOn()) {
+            router.post().handler(new RequestSpans(tracer, traced));
+        }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_PICTURES));
@@ -130,18 +153,23 @@ public final class ApiVerticle extends VerticleBase {
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
         peerRoute.mount(router);
+        exactRoutes(router).forEach(route -> traced.add(route.getPath()));
         router.route().handler(unknown(router));
 
         router.route("/v1/messages*").failureHandler(new Failures(AnthropicRoutes::error, metrics));
         router.route("/api/*").failureHandler(new Failures(OllamaRoutes::error, metrics));
         router.route().failureHandler(new Failures(ErrorForm.OPENAI, metrics));
+        mounted = router.getRoutes();
         return router;
+    }
+
+    private static Stream<Route> exactRoutes(Router router) {
+        return router.getRoutes().stream().filter(route -> route.getPath() != null && route.isExactPath());
     }
 
     /** Lists the routes, since the usual cause is a base URL with one {@code /v1} too many or too few. */
     private static Handler<RoutingContext> unknown(Router router) {
-        String known = router.getRoutes().stream()
-                .filter(route -> route.getPath() != null && route.isExactPath())
+        String known = exactRoutes(router)
                 .map(route -> (route.methods().contains(HttpMethod.POST) ? "POST " : "GET ") + route.getPath())
                 .collect(Collectors.joining(", "));
         return request -> {

@@ -6,7 +6,7 @@ import java.util.function.Function;
 import shoal.codec.expert.ExpertCounts;
 import shoal.verticles.bus.Local;
 
-/** What stages and the ways between them take, in Prometheus' text format 0.0.4. */
+/** Writes a coordinator's view of its swarm in Prometheus' text format 0.0.4. */
 final class WorkMetrics {
     private static final double MICROS = 1e6;
 
@@ -14,7 +14,8 @@ final class WorkMetrics {
 
     static String text(Local.Work work) {
         var text = new StringBuilder();
-        head(text, "shoal_hop_seconds", "summary", "What a way from machine to machine adds to a token of an answer");
+        swarm(text, work);
+        head(text, "shoal_hop_seconds", "summary", "Latency that one network hop adds to a token");
         for (Local.ModelWork model : work.models()) {
             String name = escaped(model.model());
             line(text, "shoal_hop_seconds{model=\"%s\",quantile=\"0.5\"} %s", name, seconds(model.hopMedianMicros()));
@@ -32,13 +33,56 @@ final class WorkMetrics {
         models(text, work, "shoal_replayed_positions_total", Local.ModelWork::replayedPositions);
         head(text, "shoal_copied_positions_total", "counter", "Positions of which stages that took over had copies");
         models(text, work, "shoal_copied_positions_total", Local.ModelWork::copiedPositions);
-        head(text, "shoal_drafted_tokens_total", "counter", "Guessed tokens that the stages have verified");
+        head(
+                text,
+                "shoal_drafted_tokens_total",
+                "counter",
+                "Draft tokens of speculative decoding that the stages have verified");
         models(text, work, "shoal_drafted_tokens_total", Local.ModelWork::draftedTokens);
-        head(text, "shoal_accepted_tokens_total", "counter", "Guessed tokens that were right");
+        head(text, "shoal_accepted_tokens_total", "counter", "Draft tokens that were accepted");
         models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
         experts(text, work);
         audits(text, work.audits());
         return text.toString();
+    }
+
+    private static void swarm(StringBuilder text, Local.Work work) {
+        head(text, "shoal_coordinator_state", "gauge", "1 for the state that this coordinator is in, 0 for the others");
+        for (Local.Duty duty : Local.Duty.values()) {
+            line(
+                    text,
+                    "shoal_coordinator_state{state=\"%s\"} %d",
+                    duty.name().toLowerCase(Locale.ROOT),
+                    duty == work.duty() ? 1 : 0);
+        }
+        head(text, "shoal_nodes", "gauge", "Nodes that this coordinator is in touch with");
+        work.nodes().forEach((state, count) -> line(text, "shoal_nodes{state=\"%s\"} %d", state, count));
+        load(text, work, "shoal_generations_queued", "Generations that wait to be admitted", Local.ModelLoad::queued);
+        load(
+                text,
+                work,
+                "shoal_kv_cache_pages_used",
+                "KV cache pages in use, with those of the prefix cache",
+                Local.ModelLoad::pagesUsed);
+        load(text, work, "shoal_kv_cache_pages", "KV cache pages of the smallest stage", Local.ModelLoad::pages);
+        load(
+                text,
+                work,
+                "shoal_cached_prompt_tokens_total",
+                "Prompt tokens that came from the prefix cache",
+                Local.ModelLoad::cachedTokens);
+        load(
+                text,
+                work,
+                "shoal_failovers_total",
+                "Times that the pipeline in use lost a stage",
+                Local.ModelLoad::failovers);
+    }
+
+    private static void load(
+            StringBuilder text, Local.Work work, String metric, String help, Function<Local.ModelLoad, Object> value) {
+        head(text, metric, metric.endsWith("_total") ? "counter" : "gauge", help);
+        models(text, work, metric, model -> value.apply(model.load()));
     }
 
     private static void experts(StringBuilder text, Local.Work work) {

@@ -50,6 +50,7 @@ import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.KnownTorrents;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.trace.Tracer;
 
 /**
  * One process of the swarm, from start to end. Order: identity and store, a shard that is here already, hello to a bootstrap, the
@@ -79,6 +80,7 @@ public final class RoleProcess {
     private UnaryOperator<Peers> aroundComputing = UnaryOperator.identity();
     private UnaryOperator<Kernels> aroundKernels = UnaryOperator.identity();
     private @Nullable CommandBus lender;
+    private volatile Tracer tracer = Tracer.OFF;
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
     private volatile @Nullable String api;
@@ -231,7 +233,7 @@ public final class RoleProcess {
             while (true) {
                 int c = System.in.read();
                 if (c < 0) {
-                    inHaste = true; // whoever started it is gone
+                    inHaste = true; // The parent process is gone.
                     Runtime.getRuntime().exit(0);
                 }
                 if (c == 'd') {
@@ -259,6 +261,9 @@ public final class RoleProcess {
         Path directory = profile.store().directoryPath();
         Files.createDirectories(directory);
         Identity identity = Identity.loadOrCreate(directory.resolve("identity.pem"));
+        if (role != Role.RENDEZVOUS) {
+            tracer = Tracer.open(profile, role, identity.nodeId(), software, System.getenv());
+        }
         BlockHashers.Choice hashing = BlockHashers.choice();
         LOG.info("[HASH] SHA-256 of blocks by {} ({})", hashing.hasher().name(), hashing.reason());
         ShardStore opened = ShardStore.open(directory, profile.store().shardsPath(), hashing.hasher());
@@ -293,7 +298,7 @@ public final class RoleProcess {
 
         bus.listen(Addresses.DEVICE_LOST, gone -> {
             LOG.error("{}; this node ends, others take over", gone.message());
-            inHaste = true; // there is nothing that it could hand over
+            inHaste = true; // Without its device the node has nothing to hand over.
             lostDevice = gone.message();
             end.countDown();
         });
@@ -301,7 +306,8 @@ public final class RoleProcess {
         OwnTracker own =
                 role == Role.RENDEZVOUS && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
         tracker = own;
-        var verticles = new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, lender);
+        var verticles =
+                new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, lender, tracer);
         verticles.all(aroundComputing.apply(quic), aroundKernels).forEach(now::deploy);
         if (own != null) {
             LOG.info("{}", own.describe());
@@ -311,6 +317,10 @@ public final class RoleProcess {
         if (server != null) {
             now.deploy(server);
             api = server.baseUrl();
+        }
+        Integer probePort = profile.health().port();
+        if (probePort != null) {
+            now.deploy(new ProbeServer(bus, role, profile.health().host(), probePort));
         }
         LOG.info(
                 "{} {} of cluster '{}' listens on {} (QUIC)",
@@ -360,9 +370,8 @@ public final class RoleProcess {
                 new EnvelopeStreams(quic, bus, profile.cluster().name(), joined == null ? _ -> false : joined::knows);
         if (own != null && joined != null) {
             now.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
-            quic.tellBusMembers(
-                    joined::members); // This comes first: a welcome with commands and no members means that there is
-            // no bus.
+            // This comes first: a welcome with commands and no members means that there is no bus.
+            quic.tellBusMembers(joined::members);
             joined.onMemberLost(node -> bus.tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
             if (!own.bind().isLoopbackAddress()) {
                 LOG.info(
@@ -500,7 +509,7 @@ public final class RoleProcess {
         }
     }
 
-    /** Leaves in order: verticles, connections, the cluster, the disk. Bounded; what does not end in time is cut off. */
+    /** Closes verticles, connections, the cluster, the tracer and the store, in this order. A step that takes too long is cut off. */
     private synchronized void stop() {
         Running now = running;
         running = null;
@@ -512,7 +521,7 @@ public final class RoleProcess {
         if (started != null) {
             long until = System.nanoTime() + DRAIN.toNanos();
             try {
-                // each is waited for here: the first ends the event loop that would go on with the second
+                // This thread waits for each, because the first ends the event loop that would start the second.
                 if (now != null) {
                     await(now.peers().close().otherwiseEmpty(), until - System.nanoTime());
                 }
@@ -521,6 +530,8 @@ public final class RoleProcess {
                 LOG.debug("did not leave in order: {}", late.toString());
             }
         }
+        tracer.close();
+        tracer = Tracer.OFF;
         ShardStore files = store;
         store = null;
         if (files != null) {

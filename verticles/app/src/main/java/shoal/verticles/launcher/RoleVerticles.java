@@ -47,10 +47,11 @@ import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.torrent.TorrentVerticle;
+import shoal.verticles.trace.Tracer;
 import shoal.verticles.wake.WakeVerticle;
 
 /**
- * Which verticles a role runs.
+ * Lists the verticles that a role runs.
  *
  * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
  * @param book null in a cluster without invitations
@@ -68,11 +69,12 @@ record RoleVerticles(
         @Nullable SwarmBook book,
         SavedTable table,
         @Nullable OwnTracker tracker,
-        @Nullable CommandBus lender) {
+        @Nullable CommandBus lender,
+        Tracer tracer) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
-    /** In the order in which they start. @param computing the network as the stage and the projector see it */
+    /** Returns them in the order in which they start. @param computing the network as the stage and the projector see it */
     List<Deployable> all(Peers computing, UnaryOperator<Kernels> aroundKernels) throws IOException {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
@@ -107,7 +109,7 @@ record RoleVerticles(
         }
         if (stages != null) {
             all.add(new PrefixVerticle(computing, bus, profile, files));
-            all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages)));
+            all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages).tracedBy(tracer)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files, stages.experts()));
             all.add(new ProjectorVerticle(computing, bus, profile, files));
         }
@@ -116,12 +118,12 @@ record RoleVerticles(
             all.add(new GuardVerticle(quic, bus, profile, role));
         }
         if (role == Role.COORDINATOR) {
-            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile)));
+            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile).tracedBy(tracer)));
         }
         return all;
     }
 
-    /** What brings files here, and what speaks with torrent clients. */
+    /** Returns the verticles that fetch files and that talk to torrent clients. */
     private List<Deployable> fetching() throws IOException {
         if (lender != null) {
             bus.answerLocally(Addresses.FETCH, wish -> lender.ask(Addresses.FETCH, wish));
@@ -150,15 +152,16 @@ record RoleVerticles(
     }
 
     /** A coordinator's HTTP server, or the gateway of a member that may ask; it starts after {@link #all}. */
-    @Nullable ApiVerticle api() {
+    @Nullable
+    ApiVerticle api() {
         if (!profile.api().enabled()) {
             return null;
         }
         if (role == Role.COORDINATOR) {
-            return new ApiVerticle(quic, bus, profile, apiKey());
+            return new ApiVerticle(quic, bus, profile, apiKey()).tracedBy(tracer);
         }
         boolean asks = book != null && !book.isOwner() && book.right().includes(Right.ASK);
-        return asks ? ApiVerticle.gateway(quic, bus, profile, apiKey()) : null;
+        return asks ? ApiVerticle.gateway(quic, bus, profile, apiKey()).tracedBy(tracer) : null;
     }
 
     private CommandVerticle.Machine machine() {

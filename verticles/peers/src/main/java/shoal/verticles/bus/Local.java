@@ -30,6 +30,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.peer.ForeignSources;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
@@ -66,7 +67,7 @@ public sealed interface Local {
      *
      * @param hash its info-hash or its pieces root
      * @param name the name to store it under
-     * @param hints who may have it, beside those whom the DHT knows
+     * @param hints peers that may have it, beside those that the DHT lists
      * @param part how much of it is needed
      * @param size in bytes, which a pieces root does not prove; 0 if that is not known
      * @param folder where it will be moved to: if it lies there under its name, it need not travel; null if it stays in the store
@@ -210,7 +211,7 @@ public sealed interface Local {
     /** Nobody of this name is sent to any more. */
     record UploadLeft(String to) implements Local {}
 
-    /** Ask the DHT who provides a key. */
+    /** Asks the DHT for a key's providers. */
     record FindProviders(Hash256 key) implements Local {}
 
     record ProvidersFound(List<SignedRecord> records) implements Local {}
@@ -277,7 +278,7 @@ public sealed interface Local {
 
     record AskLoaded() implements Local {}
 
-    /** A place in a pipeline, and who claims to be its coordinator. */
+    /** A place in a pipeline, and the peer that claims to be its coordinator. */
     record StageOfPipeline(long pipeline, int stage, NodeId coordinator) implements Local {}
 
     /** The shards whose stages are open. */
@@ -337,16 +338,17 @@ public sealed interface Local {
     /**
      * Generate; what comes is told at {@link Addresses#generation}, which whoever asks listens to before.
      *
-     * @param id chosen by who asks
+     * @param id chosen by the caller
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
      * @param chances whether each token's log probability is told
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
-     * @param user who asks: generations of one user share what others leave
+     * @param user the client's name in the fair queue
      * @param form how it is told to its client, for another coordinator that may go on with it; null if none should
      * @param streamed whether the client sees tokens before the last one
      * @param receipt whether the end is to have one
+     * @param trace the span of the HTTP request; null if it has none
      */
     record StartGeneration(
             String id,
@@ -360,7 +362,8 @@ public sealed interface Local {
             String user,
             @Nullable String form,
             boolean streamed,
-            boolean receipt)
+            boolean receipt,
+            @Nullable TraceContext trace)
             implements Local {}
 
     /** An answer that another coordinator began is told here, from its first token on. @param form as it was begun with */
@@ -598,8 +601,35 @@ public sealed interface Local {
     /** What have stages and the ways between them done so far? */
     record AskWork() implements Local {}
 
-    /** Of each model that is served. */
-    record Work(List<ModelWork> models, AuditState audits) implements Local {}
+    /**
+     * What a coordinator knows without asking another machine.
+     *
+     * @param models one for each model that is served
+     * @param nodes how many are in each state, by the names of {@link NodeState#state}
+     */
+    record Work(List<ModelWork> models, AuditState audits, Duty duty, Map<String, Integer> nodes) implements Local {
+        /** The work of a process without a coordinator. */
+        public static final Work NONE = new Work(List.of(), AuditState.NONE, Duty.NOT_READY, Map.of());
+    }
+
+    /** Says what a coordinator does with a request for its model. */
+    enum Duty {
+        SERVING,
+        /** It follows the coordinator that works, and forwards requests there. */
+        STANDBY,
+        NOT_READY
+    }
+
+    /**
+     * How full one model's scheduler is.
+     *
+     * @param queued generations that wait to be admitted
+     * @param pagesUsed of the KV cache, those of finished generations in the prefix cache included
+     * @param pages that the smallest stage has
+     * @param cachedTokens of prompts, which the prefix cache has spared so far
+     * @param failovers how often a pipeline in use has lost a stage
+     */
+    record ModelLoad(int queued, int pagesUsed, int pages, long cachedTokens, long failovers) {}
 
     /**
      * What one model's stages were measured to take.
@@ -621,6 +651,7 @@ public sealed interface Local {
             long copiedPositions,
             long draftedTokens,
             long acceptedTokens,
+            ModelLoad load,
             List<StageWork> stages) {}
 
     /** By its own word, since its pipeline has so many stages. */
@@ -660,7 +691,7 @@ public sealed interface Local {
      *
      * @param modelRoot pieces root of the whole model
      * @param unsplit whether all shards are cut from the one file of the whole model
-     * @param bootstrap addresses of those who know the DHT
+     * @param bootstrap addresses of members of the DHT
      * @param files what the model consists of
      * @param stages in order; receipts of one that did not tell are missing
      * @param tokens that were generated
@@ -679,7 +710,7 @@ public sealed interface Local {
             String trouble)
             implements Local {}
 
-    /** A file of the model, and who is to have its layers loaded. */
+    /** A file of the model, and the nodes that should have its layers loaded. */
     record ProvenFile(
             String name, LayerRange layers, Hash256 piecesRoot, Hash256 infoHash, long size, List<NodeId> nodes) {}
 

@@ -23,7 +23,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ActivationType;
 
-/** What one process is and how it behaves. Keys, bounds, defaults and meanings stand in {@code config/schema.json}. */
+/** The settings of one process. Keys, bounds, defaults and meanings are in {@code config/schema.json}. */
 public record Profile(
         @Nullable String role,
         Quic quic,
@@ -47,6 +47,8 @@ public record Profile(
         Prefix prefix,
         Prefill prefill,
         Audit audit,
+        Trace trace,
+        Health health,
         Log log) {
 
     public record Quic(String host, int port, List<String> advertise) {
@@ -216,7 +218,7 @@ public record Profile(
     public record Download(long bytesPerSecond, long bytesPerSecondPerPeer, int connections, long memoryBytes) {}
 
     public record Push(List<String> allow, String namePattern, String nameReplacement) {
-        /** Who may push. @throws ProfileException for what is no node id */
+        /** The ids of the peers that may push. @throws ProfileException for what is no node id */
         public Set<NodeId> allowed() {
             return nodeIds("push.allow", allow);
         }
@@ -392,6 +394,10 @@ public record Profile(
             return named.port() == 0 ? new Endpoint(named.host(), DEFAULT_PORT) : named;
         }
     }
+
+    public record Trace(@Nullable String endpoint, int percent) {}
+
+    public record Health(String host, @Nullable Integer port) {}
 
     public record Log(String level) {}
 

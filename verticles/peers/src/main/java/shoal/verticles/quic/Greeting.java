@@ -36,11 +36,11 @@ import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
 
 /**
- * Hello and welcome, the first words on a connection, from either side: after them both know with whom they speak, and that they
- * belong together. On the endpoint's event loop.
+ * Exchanges hello and welcome, the first frames of a connection. Afterwards each side knows the other's identity, and that both belong
+ * to one cluster. It runs on the endpoint's event loop.
  */
 final class Greeting {
-    /** Spoken by all versions, so that two that differ can say so instead of failing in the handshake. */
+    /** Every version offers this, so that incompatible peers can report the mismatch instead of failing in the handshake. */
     static final String VERSION_PROTOCOL = "shoal/version";
 
     static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
@@ -58,7 +58,7 @@ final class Greeting {
         vertx = endpoint.vertx();
     }
 
-    // ------------------------------------------------------------------------------------ hello, from who dials
+    // ------------------------------------------------------------------------------------ the side that dials
 
     /** Says hello, and completes the promise once the peer has said welcome. */
     void greet(
@@ -117,14 +117,14 @@ final class Greeting {
             Frame frame,
             Promise<QuicPeer> connected) {
         switch (frame) {
-            case Frame.Ping() -> {} // it is there, and the transport has noticed
+            case Frame.Ping() -> {} // The transport has already noted that the peer is alive.
             case Frame.PathOffer _, Frame.PunchAt _ -> {
                 if (connected.future().succeeded()) {
                     connected.future().result().heard(frame);
                 }
             }
             case Frame.Welcome welcome -> {
-                if (connected.future().isComplete()) { // it came before, or was given up: a peer is taken up once
+                if (connected.future().isComplete()) { // A peer is admitted only once.
                     throw new MalformedException("a welcome that nobody waits for");
                 }
                 var said = new QuicPeer.Said(
@@ -164,7 +164,7 @@ final class Greeting {
         }
     }
 
-    // ------------------------------------------------------------------------------------ hello, from who is dialled
+    // ------------------------------------------------------------------------------------ the side that is dialled
 
     /** Waits for the peer's hello, and answers it. */
     void readHello(
@@ -258,8 +258,8 @@ final class Greeting {
         features.add(Feature.PAGING.text());
         features.add(Feature.PREFIXES.text());
         features.add(Feature.EXPERTS.text());
+        features.add(Feature.TRACES.text());
         if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
-
             features.add(Feature.AUDIT.text());
         }
         if (guest) {
@@ -317,7 +317,7 @@ final class Greeting {
         return Buffer.buffer(new byte[] {(byte) kind.number()}).appendBytes(FrameEncoder.toBytes(frame));
     }
 
-    /** Who has proven to be there; null if nobody has. */
+    /** The id of the key that the peer proved in the handshake, or null if it showed none. */
     static @Nullable NodeId peerId(QuicConnection connection) {
         try {
             var certificate = (X509Certificate) connection.sslSession().getPeerCertificates()[0];

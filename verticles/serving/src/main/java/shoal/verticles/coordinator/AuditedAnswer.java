@@ -81,7 +81,8 @@ final class AuditedAnswer {
         long session;
         SamplingState next = SamplingState.START;
 
-        @Nullable PipelineCheck check;
+        @Nullable
+        PipelineCheck check;
 
         Future<?> checking = Future.succeededFuture();
         boolean hasMoved;
@@ -95,6 +96,11 @@ final class AuditedAnswer {
 
         boolean counts() {
             return attempt == this && !stopped;
+        }
+
+        @Override
+        public GenerationTrace.@Nullable Origin origin() {
+            return listener.origin();
         }
 
         @Override

@@ -19,6 +19,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.trace.Tracer;
 
 /**
  * Fetches the model's vocabulary file, finds nodes, gives each its shards, keeps a pipeline of them standing, and takes requests while
@@ -33,6 +34,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private final Profile profile;
     private final Journal journal = new Journal();
 
+    private Tracer tracer = Tracer.OFF;
     private UpkeepDriver upkeep;
     private SwarmStatus status;
     private Requests requests;
@@ -41,7 +43,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     /** Null until the model is known. */
     private @Nullable Follower follower;
 
-    /** Whether answers of another coordinator are still to be gone on with. */
+    /** Whether another coordinator's answers still have to be resumed. */
     private boolean inherits;
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
@@ -51,10 +53,17 @@ public final class CoordinatorVerticle extends VerticleBase {
         this.profile = profile;
     }
 
+    /** Call it before the verticle is deployed. */
+    public CoordinatorVerticle tracedBy(Tracer given) {
+        tracer = given;
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         var commands = new Commands(bus, endpoint.nodeId());
         upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, commands);
+        upkeep.generations().traceWith(tracer);
         status = new SwarmStatus(
                 bus, commands, profile, endpoint.nodeId(), upkeep.members(), upkeep.watch(), upkeep::pipeline);
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
@@ -71,7 +80,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         bus.answerLocally(
                 Addresses.WORK,
                 _ -> Future.succeededFuture(new Local.Work(
-                        upkeep.generations().work(), upkeep.audits().state())));
+                        upkeep.generations().work(), upkeep.audits().state(), duty(), status.nodeCounts())));
         upkeep.generations().answerForGatekeeper(bus, () -> serving().model());
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(Addresses.PROOF, wish -> {
@@ -107,9 +116,9 @@ public final class CoordinatorVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    // ------------------------------------------------------------------------------------------ who works
+    // ------------------------------------------------------------------------------------------ failover
 
-    /** Whether others work for the same model can be told once it is known. */
+    /** Finds the model first, since coordinators know their peers by its root hash. */
     private void know() {
         upkeep.findModel()
                 .compose(model -> projectors.look(model).map(model))
@@ -156,7 +165,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         desk.close();
     }
 
-    /** These compute from here on: answers of the one before are gone on with, or dropped. */
+    /** A pipeline is in place, so the previous coordinator's answers are resumed or dropped. */
     private void placed(Pipeline now, String order) {
         if (upkeep.accepting() == null) {
             return; // the next ones will be told
@@ -173,7 +182,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 heirs.add(answer);
             } else {
                 LOG.warn(
-                        "answer {} is not gone on with: its tokens might differ",
+                        "answer {} is not resumed: its tokens might differ",
                         answer.begun().id());
                 journal.forget(answer.begun().id());
             }
@@ -185,7 +194,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             inherits = false;
             heirs.forEach(answer -> requests.goOn(answer, serving()));
             if (!heirs.isEmpty()) {
-                LOG.info("{} answers are gone on with", heirs.size());
+                LOG.info("{} answers are resumed", heirs.size());
             }
         }
     }
@@ -227,6 +236,14 @@ public final class CoordinatorVerticle extends VerticleBase {
             throw new CommandException(notReady());
         }
         return new Requests.Serving(known, through);
+    }
+
+    private Local.Duty duty() {
+        Follower here = follower;
+        if (here != null && here.hasLeader()) {
+            return Local.Duty.STANDBY;
+        }
+        return upkeep.accepting() != null && !inherits ? Local.Duty.SERVING : Local.Duty.NOT_READY;
     }
 
     private String notReady() {

@@ -34,8 +34,8 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 
 /**
- * Finds the other coordinators of the model, copies the journal of the one that works, and watches it; {@link Succession} decides who
- * works. One event loop.
+ * Finds the other coordinators of the model, copies the journal of the one that works, and watches it; {@link Succession} decides which
+ * one works. It runs on one event loop.
  */
 final class Follower implements Watch.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Follower.class);
@@ -53,7 +53,7 @@ final class Follower implements Watch.Listener {
     private final Set<NodeId> asking = new HashSet<>();
     private @Nullable FrameStream followed;
 
-    /** Who carries out what was decided. */
+    /** Carries out what {@link Succession} has decided. */
     interface Decided {
         void work(int term);
 
@@ -96,11 +96,16 @@ final class Follower implements Watch.Listener {
         return succession.isWorking();
     }
 
+    /** Whether this coordinator stands by for one that it has found. */
+    boolean hasLeader() {
+        return !succession.isWorking() && succession.leader() != null;
+    }
+
     int term() {
         return succession.term();
     }
 
-    /** Whom this one stands by for, to be read. */
+    /** Names the working coordinator, for messages. */
     String standsByFor() {
         NodeId leader = succession.leader();
         return leader == null

@@ -38,6 +38,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.trace.Tracer;
 
 /**
  * All generations: one scheduler for each model that is served, and one for each pipeline that is tried before it is used. One event
@@ -66,19 +67,20 @@ final class Generations implements Served.Wires {
     private Course course = new Course() {};
     private @Nullable DraftModel draft;
     private @Nullable Audits audits;
+    private Tracer tracer = Tracer.OFF;
     private int term = 1;
     private int stagesContext = Integer.MAX_VALUE;
 
-    /** Who hears of the course of things that concerns all generations. */
+    /** Hears of the events that concern all generations. */
     interface Course {
-        /** These compute for a model from here on. @param order of their sums: alike means the same bits */
+        /** This pipeline computes the model from now on. @param order of its sums: equal orders give the same bits */
         default void placed(Pipeline now, String order) {}
 
         /** A node works for another coordinator under this term. */
         default void outranked(int by) {}
     }
 
-    /** Whom a generation is for. */
+    /** Says how a generation reaches its client. */
     enum Audience {
         /** The coordinator itself, as for a canary; nothing is audited then. */
         NONE,
@@ -100,10 +102,15 @@ final class Generations implements Served.Wires {
         }
     }
 
-    /** Who hears a generation. */
+    /** Receives the tokens of a generation, and its end. */
     interface Listener {
         default Audience audience() {
             return Audience.NONE;
+        }
+
+        /** Returns null for the coordinator's own generations, which are not traced. */
+        default GenerationTrace.@Nullable Origin origin() {
+            return audience() == Audience.NONE ? null : GenerationTrace.Origin.PLAIN;
         }
 
         /** As {@link Scheduler.Input.SubmitTranscribed}. */
@@ -131,7 +138,7 @@ final class Generations implements Served.Wires {
         /** As {@link Scheduler.Effect.PromptRead}. */
         default void promptRead(int cached, List<Frame.SampledToken> scores) {}
 
-        /** With what the token behind the next one is chosen; told before each. */
+        /** Comes before each token, with the sampler's state after that token. */
         default void state(SamplingState next) {}
 
         /** @return whether that is all that is wanted */
@@ -186,12 +193,17 @@ final class Generations implements Served.Wires {
         }
     }
 
+    void traceWith(Tracer given) {
+        tracer = given;
+    }
+
     void auditWith(Audits given) {
         audits = given;
     }
 
     /** Null unless the model is served here. */
-    @Nullable Served served(Model model) {
+    @Nullable
+    Served served(Model model) {
         return models.get(model.name());
     }
 
@@ -210,7 +222,7 @@ final class Generations implements Served.Wires {
         course = listener;
     }
 
-    /** Under which this coordinator works from now on. */
+    /** Sets the term under which this coordinator works from now on. */
     void work(int underTerm) {
         term = underTerm;
     }
@@ -412,7 +424,7 @@ final class Generations implements Served.Wires {
         return served.tryOn(now);
     }
 
-    /** Once more who computes for a model. */
+    /** Reports the model's pipeline to the {@link Course} again. */
     void tellPlaced(Model model) {
         Served served = models.get(model.name());
         if (served != null) {
@@ -426,7 +438,7 @@ final class Generations implements Served.Wires {
         return served != null && served.pipeline() == through && served.stands();
     }
 
-    /** Who stands by for each stage of what a model runs through, null for nobody. */
+    /** Names the spare of each stage of the model's pipeline, or null for none. */
     void standBy(Model model, List<@Nullable Contact> spares) {
         Served served = models.get(model.name());
         // An audited sequence takes up no copies.
@@ -442,12 +454,13 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable Embeddings embeddings(Model model) {
+    @Nullable
+    Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }
 
-    /** Nobody wants the rest. */
+    /** The client has left. */
     void cancel(long id) {
         if (audits != null) {
             audits.cancel(id);
@@ -490,6 +503,11 @@ final class Generations implements Served.Wires {
     @Override
     public @Nullable DraftModel draft() {
         return draft;
+    }
+
+    @Override
+    public Tracer tracer() {
+        return tracer;
     }
 
     @Override

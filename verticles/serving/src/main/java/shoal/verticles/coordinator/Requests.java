@@ -28,6 +28,7 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TokenLogprob;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -35,14 +36,14 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Those who ask for text: programs by QUIC, machines by the event bus, and verticles of this process. */
+/** Takes requests for text: from programs by QUIC, from machines by the event bus, and from verticles of this process. */
 final class Requests {
     private static final Logger LOG = LoggerFactory.getLogger(Requests.class);
 
     /** How often other machines may take over during one answer. */
     private static final int MAX_RECOVERIES = 100;
 
-    /** All who ask by envelope share as one. */
+    /** The fair queue counts all requests by envelope as one user's. */
     private static final String BUS_USER = "bus";
 
     private final Vertx vertx;
@@ -298,7 +299,7 @@ final class Requests {
         return held.decoded().compose(_ -> decided(told, accepted));
     }
 
-    /** @return whether others may go on with it */
+    /** @return whether the answer is in the journal, so that a standby can resume it */
     private boolean begin(Local.StartGeneration request, PreparedRequest prepared, int maxTokens) {
         List<Integer> prompt = prepared.prompt();
         String form = request.form();
@@ -328,7 +329,7 @@ final class Requests {
         }
     }
 
-    /** An answer that another coordinator began: what there is of it is told once more, then it goes on. */
+    /** Resumes an answer that another coordinator began, after repeating the tokens that it has. */
     void goOn(Journal.Answer answer, Serving now) {
         Frame.JournalBegun begun = answer.begun();
         var accepted =
@@ -336,7 +337,7 @@ final class Requests {
         bus.ask(Addresses.GENERATION_INHERITED, new Local.GenerationInherited(begun.id(), begun.form(), accepted))
                 .onSuccess(_ -> goOnTold(answer, now))
                 .onFailure(failure -> {
-                    LOG.warn("answer {} is not gone on with: {}", begun.id(), failure.getMessage());
+                    LOG.warn("answer {} cannot be resumed: {}", begun.id(), failure.getMessage());
                     desk.forget(begun.id());
                 });
     }
@@ -356,7 +357,11 @@ final class Requests {
                 begun.user(),
                 begun.form(),
                 true,
-                false);
+                false,
+                TraceContext.parse(JsonMapper.shared()
+                        .readTree(begun.form())
+                        .path(TraceContext.HEADER)
+                        .asString("")));
         var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
         told.moved(now.pipeline(), answer.isExact());
         var tokens = new ArrayList<>(begun.prompt());
@@ -408,7 +413,7 @@ final class Requests {
         private Pictures.@Nullable Held held;
         private Local.GenerationNews.@Nullable Broken failure;
 
-        /** @param inJournal whether others are told of it, who may go on with it */
+        /** @param inJournal whether standby coordinators follow it */
         Told(Local.StartGeneration request, ReplyDecoder decoder, Serving now, AnswerClock clock, boolean inJournal) {
             this.request = request;
             this.clock = clock;
@@ -429,6 +434,12 @@ final class Requests {
         @Override
         public Generations.Audience audience() {
             return Generations.Audience.of(request.streamed(), request.receipt());
+        }
+
+        @Override
+        public GenerationTrace.Origin origin() {
+            return new GenerationTrace.Origin(
+                    request.trace(), request.prompt() instanceof Local.Prompt.Chat, request.id());
         }
 
         @Override
@@ -549,7 +560,7 @@ final class Requests {
             return isFirst;
         }
 
-        /** What others may go on with is told once they have it, unless the answer broke meanwhile. */
+        /** A journalled token goes to the client once the standbys have it, unless the answer broke meanwhile. */
         private void tell(Local.GenerationNews news) {
             if (inJournal) {
                 desk.whenHeard(() -> {

@@ -39,12 +39,14 @@ import shoal.codec.pipeline.StageTraits;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.trace.Tracer;
 
-/** One model's scheduler, the pipeline that it runs through now, and who listens to its generations. One event loop. */
+/** Holds one model's scheduler, its present pipeline, and the listeners of its generations. It runs on one event loop. */
 final class Served {
     private static final Logger LOG = LoggerFactory.getLogger(Served.class);
     private static final int MAX_ORDER = 256;
@@ -69,7 +71,7 @@ final class Served {
 
     private Pace pace = new Pace();
 
-    /** Before the one in use; their stages keep what they hold until a token has passed it. */
+    /** The stages of these earlier pipelines keep their KV caches until a token has passed the present one. */
     private final List<Pipeline> older = new ArrayList<>();
 
     private @Nullable Promise<Void> proof;
@@ -78,6 +80,12 @@ final class Served {
     private int contextLength = Integer.MAX_VALUE;
     private boolean joined;
     private boolean closed;
+
+    /** The generations of which no micro-batch has been sent yet. */
+    private int queued;
+
+    private int pages;
+    private long failovers;
 
     /** What a scheduler needs of the process around it. */
     interface Wires {
@@ -98,8 +106,11 @@ final class Served {
         /** How rows are to travel, by the first layer of the stage that receives them. */
         IntFunction<ActivationType> activations(Model model);
 
-        /** Null if there is none. */
-        @Nullable DraftModel draft();
+        /** Returns null if there is no draft model. */
+        @Nullable
+        DraftModel draft();
+
+        Tracer tracer();
 
         /** Whether a node may see token ids. */
         boolean trusts(NodeId node);
@@ -107,7 +118,7 @@ final class Served {
         /** Whether a node was convicted of a false result. */
         boolean isBarred(NodeId node);
 
-        /** Under which this coordinator works. */
+        /** The term under which this coordinator works. */
         int term();
 
         /** A node works for another coordinator under this term. */
@@ -123,18 +134,21 @@ final class Served {
         void placed(Served served, String order);
     }
 
-    /** Told when a pipeline does not do what it should. */
+    /** Hears that a pipeline has failed or stalled. */
     interface Troubled {
         void trouble(Served served, Pipeline through, String message);
     }
 
-    /** A generation: who hears it, and through which pipeline its tokens came. */
+    /** A generation, with its listener and the pipeline that its tokens came through. */
     private static final class Running {
         private final Generations.Listener listener;
         private Pipeline through;
+        private final @Nullable GenerationTrace trace;
         private boolean exact = true;
+        private boolean admitted;
 
-        Running(Generations.Listener listener, Pipeline through) {
+        Running(Generations.Listener listener, Pipeline through, @Nullable GenerationTrace trace) {
+            this.trace = trace;
             this.listener = listener;
             this.through = through;
         }
@@ -177,7 +191,8 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable Embeddings embeddings() {
+    @Nullable
+    Embeddings embeddings() {
         return embeddings;
     }
 
@@ -218,6 +233,7 @@ final class Served {
                 scheduler.takenUpPositions(),
                 scheduler.draftedTokens(),
                 scheduler.acceptedTokens(),
+                new Local.ModelLoad(queued, scheduler.pagesUsed(), pages, scheduler.reusedPositions(), failovers),
                 IntStream.range(0, stages)
                         .mapToObj(stage -> {
                             Pipeline.Hop hop = pipeline.hops().get(stage);
@@ -241,12 +257,43 @@ final class Served {
     }
 
     void submit(Scheduler.Request request, Generations.Listener listener) {
-        running.put(request.session(), new Running(listener, pipeline));
+        running.put(request.session(), new Running(listener, pipeline, trace(request, listener)));
+        queued++;
         if (listener.isTranscribed()) {
             // It neither reads a prefix from the disks nor writes one: no stage could vouch for it.
             driver.feed(new Input.SubmitTranscribed(request));
         } else {
             prefixes.submit(request);
+        }
+    }
+
+    private @Nullable GenerationTrace trace(Scheduler.Request request, Generations.Listener listener) {
+        GenerationTrace.Origin origin = wires.tracer().isOn() ? listener.origin() : null;
+        return origin == null
+                ? null
+                : GenerationTrace.begin(
+                        wires.tracer(),
+                        origin,
+                        model.name(),
+                        request,
+                        (parent, withDecode) ->
+                                exportSpans(new Frame.ExportSpans(number, request.session(), parent, withDecode)));
+    }
+
+    /** A failure to send is ignored: the frames of the work notice a lost node. */
+    private void exportSpans(Frame.ExportSpans wish) {
+        for (FrameStream way : ways.values()) {
+            if (way.peer().has(Feature.TRACES)) {
+                way.send(wish);
+            }
+        }
+    }
+
+    private void eachTrace(Consumer<GenerationTrace> action) {
+        for (Running generation : running.values()) {
+            if (generation.trace != null) {
+                action.accept(generation.trace);
+            }
         }
     }
 
@@ -298,6 +345,7 @@ final class Served {
 
     private void move(Pipeline now, boolean tried) {
         fail("another way is taken");
+        eachTrace(trace -> trace.interrupted("the layers move to other nodes"));
         Pipeline before = pipeline;
         if (joined && before != now) {
             older.add(before);
@@ -382,7 +430,7 @@ final class Served {
         }
         roundedAfter = rounded;
         prefixes.placed(now, orders, rounded, wires::isBarred);
-        int pages = Integer.MAX_VALUE;
+        pages = Integer.MAX_VALUE;
         for (Result.TaskAccepted stage : accepted) {
             pages = Math.min(pages, stage.pages());
             if (stage.fresh()) {
@@ -445,7 +493,7 @@ final class Served {
         wires.placed(this, order(orders));
     }
 
-    /** Who stands by for each stage, null for nobody: the stages copy their keys and values there. */
+    /** Names each stage's spare, or null for none. The stages copy their KV caches there. */
     void standBy(List<@Nullable Contact> now) {
         if (!now.equals(spares)) {
             spares = now;
@@ -498,7 +546,11 @@ final class Served {
 
     /** The pipeline lost a stage: what runs waits for {@link #move}. */
     void lost(String message) {
+        if (stands) {
+            failovers++;
+        }
         fail(message);
+        eachTrace(trace -> trace.interrupted(message));
         driver.feed(new Input.Lost(message));
     }
 
@@ -531,7 +583,7 @@ final class Served {
         driver.feed(new Input.Failed(failure));
     }
 
-    /** Whoever still listens is told that it failed; all stages may forget what they hold. */
+    /** Fails the generations that still run, and lets all stages drop what they hold. */
     void close(ErrorCode code, String message) {
         if (closed) {
             return;
@@ -545,6 +597,7 @@ final class Served {
             closeStage(pipeline, stage);
         }
         running.keySet().forEach(session -> wires.ended(this, session));
+        eachTrace(trace -> trace.failed(code));
         var left = List.copyOf(running.values());
         running.clear();
         left.forEach(generation -> generation.listener.failed(code, message));
@@ -557,6 +610,7 @@ final class Served {
         switch (effect) {
             case Effect.Send(Frame frame) -> {
                 if (frame instanceof Frame.TokenBatch batch) {
+                    noteAdmissions(batch.head());
                     Pictures.sendRows(batch.head(), this::pictures, this::sendWork);
                 }
                 sendWork(frame);
@@ -567,6 +621,9 @@ final class Served {
             case Effect.PromptRead read -> {
                 Running generation = running.get(read.session());
                 if (generation != null) {
+                    if (generation.trace != null) {
+                        generation.trace.cached(read.cached());
+                    }
                     generation.listener.promptRead(read.cached(), read.scores());
                 }
             }
@@ -574,6 +631,9 @@ final class Served {
                 prefixes.read(emit.session());
                 Running generation = running.get(emit.session());
                 if (generation != null) {
+                    if (generation.trace != null) {
+                        generation.trace.token();
+                    }
                     generation.listener.state(emit.state());
                     if (generation.listener.token(emit.token(), emit.logProbability(), emit.top())) {
                         driver.feed(new Input.Enough(emit.session()));
@@ -583,16 +643,22 @@ final class Served {
             case Effect.Finish(long session, Frame.StopReason reason) -> {
                 wires.ended(this, session);
                 prefixes.read(session);
-                Running generation = running.remove(session);
+                Running generation = remove(session);
                 if (generation != null) {
+                    if (generation.trace != null) {
+                        generation.trace.finished(reason);
+                    }
                     generation.listener.finished(reason);
                 }
             }
             case Effect.Fail(long session, ErrorCode code, String message) -> {
                 wires.ended(this, session);
                 prefixes.failed(session);
-                Running generation = running.remove(session);
+                Running generation = remove(session);
                 if (generation != null) {
+                    if (generation.trace != null) {
+                        generation.trace.failed(code);
+                    }
                     generation.listener.failed(code, message);
                 }
             }
@@ -616,8 +682,32 @@ final class Served {
         }
     }
 
+    private void noteAdmissions(BatchHead head) {
+        for (int i = 0; queued > 0 && i < head.slices().size(); i++) {
+            Running generation = running.get(head.slices().get(i).session());
+            if (generation != null && !generation.admitted) {
+                generation.admitted = true;
+                queued--;
+                if (generation.trace != null) {
+                    generation.trace.admitted();
+                }
+            }
+        }
+    }
+
+    private @Nullable Running remove(long session) {
+        Running generation = running.remove(session);
+        if (generation != null && !generation.admitted) {
+            queued--;
+        }
+        return generation;
+    }
+
     private void moved() {
         for (Running generation : List.copyOf(running.values())) {
+            if (generation.trace != null) {
+                generation.trace.resumed(pipeline, generation.exact);
+            }
             if (generation.through != pipeline) {
                 generation.through = pipeline;
                 generation.listener.moved(pipeline, generation.exact);
@@ -635,7 +725,7 @@ final class Served {
         Pipeline through = pipeline;
         @Nullable FrameStream way = ways.get(through.hops().get(stage).node().id());
         if (way == null) {
-            return; // it moves just now
+            return; // The pipeline is being replaced.
         }
         way.send(frame).onFailure(failure -> {
             if (pipeline == through && !closed) {

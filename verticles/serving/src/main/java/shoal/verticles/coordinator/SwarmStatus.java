@@ -7,6 +7,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -25,7 +26,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 
 /**
- * Which machines are there, and what each does now. Who is lost is not shown. A node that is too busy to answer, but not lost, is shown
+ * Lists the machines, and what each does now. A lost one is not shown. A node that is too busy to answer, but not lost, is shown
  * as it was last heard of; any other machine that does not answer is not shown.
  */
 final class SwarmStatus {
@@ -97,6 +98,28 @@ final class SwarmStatus {
                 });
     }
 
+    /** Counts the known nodes by state. It asks no machine, so a spare and an idle node both count as available. */
+    Map<String, Integer> nodeCounts() {
+        var counts = new TreeMap<>(Map.of("serving", 0, "available", 0, "leaving", 0, "resting", 0, "barred", 0));
+        Pipeline through = pipeline.get();
+        for (NodeId node : members.ids()) {
+            if (!watch.isLost(node)) {
+                counts.merge(
+                        state(node, through != null && through.runsOn(node) ? "serving" : "available"),
+                        1,
+                        Integer::sum);
+            }
+        }
+        return counts;
+    }
+
+    private String state(NodeId node, String whileWorking) {
+        Availability availability = watch.availability(node);
+        return members.isBarred(node)
+                ? "barred"
+                : availability == Availability.WORKING ? whileWorking : availability.text();
+    }
+
     private void silent(NodeId id) {
         Result.Capabilities known = members.get(id);
         if (known == null) {
@@ -115,14 +138,9 @@ final class SwarmStatus {
                 .distinct()
                 .sorted()
                 .toList();
-        Availability availability = watch.availability(machine.node());
-        String state = !machine.role().equals(Role.NODE.text())
-                ? "ready"
-                : members.isBarred(machine.node())
-                        ? "barred"
-                        : availability != Availability.WORKING
-                                ? availability.text()
-                                : serves ? "serving" : layers.isEmpty() ? "idle" : "standby";
+        String state = machine.role().equals(Role.NODE.text())
+                ? state(machine.node(), serves ? "serving" : layers.isEmpty() ? "idle" : "standby")
+                : "ready";
         return new Local.NodeState(
                 machine.node(),
                 machine.pid(),

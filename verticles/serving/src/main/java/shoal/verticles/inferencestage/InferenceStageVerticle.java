@@ -42,6 +42,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.trace.Tracer;
 
 /**
  * Runs this node's layers. EXECUTE_TASK makes it a stage of a pipeline; after it, tokens or activations come by QUIC and the result goes
@@ -51,7 +52,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(InferenceStageVerticle.class);
     private static final int MAX_MEMBERS = 64;
 
-    /** Until the computing thread has done what it was given before. */
+    /** How long closing a stage waits for the computing thread to finish its earlier work. */
     private static final int UNUSED_SECONDS = 60;
 
     private final Peers endpoint;
@@ -59,12 +60,13 @@ public final class InferenceStageVerticle extends VerticleBase {
     private final Profile profile;
     private final StageHost host;
     private final Map<Key, Member> members = new HashMap<>();
-    /** When they can be given work. */
+    /** Each future completes when those layers can take work. */
     private final Map<Coming, Future<?>> coming = new HashMap<>();
 
     private final Terms terms = new Terms();
     private final Receipts receipts = new Receipts();
     private final CopyShelf shelf;
+    private StageSpans spans = new StageSpans(Tracer.OFF);
     private ComputeThread compute;
     private IdleSlices slices;
 
@@ -79,14 +81,15 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** A place in a pipeline. */
     private record Key(long pipeline, int stage) {}
 
-    /** What this node is in a pipeline, and who is beside it in the present epoch. */
+    /** This node's stage in a pipeline, with its neighbours in the present epoch. */
     private record Member(
             Command.ExecuteTask task,
             PipelineStage stage,
             CopySender copies,
             Ways ways,
             @Nullable ExpertReports experts) {
-        @Nullable FrameStream next() {
+        @Nullable
+        FrameStream next() {
             return ways.next();
         }
 
@@ -102,6 +105,12 @@ public final class InferenceStageVerticle extends VerticleBase {
         this.profile = profile;
         this.host = host;
         this.shelf = new CopyShelf(profile.compute().copyBytes());
+    }
+
+    /** Call it before the verticle is deployed. */
+    public InferenceStageVerticle tracedBy(Tracer tracer) {
+        spans = new StageSpans(tracer);
+        return this;
     }
 
     @Override
@@ -153,7 +162,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 .onComplete(_ -> compute.close());
     }
 
-    /** It waits for what is not here yet, so it has a thread of its own; sessions run meanwhile. */
+    /** Opening waits for the download, so it gets a thread of its own while sessions keep running. */
     private Future<Local.LoadedShard> openComing(Local.OpenStage wish) {
         Promise<Local.LoadedShard> opened = Promise.promise();
         var early = new EarlyUse(vertx.getOrCreateContext());
@@ -212,7 +221,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
     }
 
-    /** One micro-batch at a time, so that what else this node computes comes between. */
+    /** Resumes one micro-batch at a time, so that the node's other work can run in between. */
     private void goOn(Key key, PipelineStage waits) {
         slices.workBegins();
         compute.run(waits::goOn).onComplete(done -> {
@@ -223,6 +232,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 return;
             }
             if (step.failure() == null) {
+                spans.computed(step.task(), step.head(), step.made());
                 handOn(member, step.made());
             } else if (step.task().epoch().equals(member.task().epoch())) {
                 List<Long> all =
@@ -312,7 +322,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
     }
 
-    /** What another coordinator, which this task's outranks, has given here for the model is computed no more. */
+    /** Drops the stages that a coordinator of an earlier term set up for this model. */
     private void dropOutranked(Command.ExecuteTask task) {
         Predicate<Member> outranked =
                 member -> member.task().term().model().equals(task.term().model())
@@ -411,6 +421,9 @@ public final class InferenceStageVerticle extends VerticleBase {
                 shelve(pages.shard(), pages.layers(), pages.order(), stream, done, stage -> shelf.put(stage, pages));
             } else if (frame instanceof Frame.SnapshotPart part) {
                 shelve(part.shard(), part.layers(), part.order(), stream, done, stage -> shelf.put(stage, part));
+            } else if (frame instanceof Frame.ExportSpans wish) {
+                done.run();
+                spans.export(wish, stream.peer().id());
             } else if (usurpsCoordinator(frame, stream.peer().id())) {
                 done.run();
                 stream.refuse(ErrorCode.NOT_ALLOWED, "only a pipeline's coordinator may send " + frame.type());
@@ -437,10 +450,10 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /**
-     * What came in, or what another stage of this node hands on.
+     * Handles a frame from the network, or from another stage of this node.
      *
      * @param done runs once the frame's bytes are not needed any more
-     * @return false for what is nothing for a stage
+     * @return false for a frame that no stage takes
      */
     private boolean take(Frame frame, Runnable done) {
         switch (frame) {
@@ -510,6 +523,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private void release(Frame.Release release) {
         compute.execute(() -> shelf.release(release));
+        spans.release(release);
         members.forEach((key, member) -> {
             if (key.pipeline() == release.pipeline()) {
                 compute.run(() -> member.stage().release(release))
@@ -519,7 +533,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
     }
 
-    /** Copies of a stage that this node stands by for. Those of unlike kernels would not be what is computed here. */
+    /** Keeps KV cache copies of a stage that this node is the spare for. Copies from kernels that sum in another order are refused. */
     private void shelve(
             Hash256 shard, LayerRange layers, String order, FrameStream from, Runnable done, Consumer<Stage> put) {
         Stage stage = host.find(shard, layers);
@@ -540,9 +554,10 @@ public final class InferenceStageVerticle extends VerticleBase {
                 .onFailure(failure -> from.refuse(ErrorCode.MALFORMED, bounded(failure)));
     }
 
-    /** What is done on the computing thread: gives a frame to send, or null. */
+    /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable Frame run(Member member);
+        @Nullable
+        Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {
@@ -565,6 +580,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             slices.workEnds();
             done.run();
             if (result.succeeded()) {
+                spans.computed(member.task(), head, result.result());
                 handOn(member, result.result());
                 member.copies().look(member.task());
                 if (member.experts() != null) {

@@ -10,11 +10,13 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.trace.Span;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives requests for vectors and scores to this process's coordinator. */
@@ -52,7 +54,7 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                 return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
             }
             Future<ObjectNode> answer = bodies.onWorker(() -> reader.apply(body, model.name()))
-                    .compose(call -> compute(request, call)
+                    .compose(call -> traced(request, need, model, call)
                             .compose(result ->
                                     bodies.onWorker(() -> call.answer().apply(result))));
             return Replies.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
@@ -66,6 +68,21 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                 .map(other -> "ask for the model '" + other.name() + "'")
                 .orElse("serve one, such as " + need.example);
         return ApiException.wrong("model", "the model '" + model.name() + "' is no " + need.title + "; " + remedy);
+    }
+
+    private Future<Local.Embedded> traced(RoutingContext request, Need need, ModelCard model, EmbeddingCall call) {
+        String operation = need == Need.EMBEDDING ? "embeddings" : "rerank";
+        Span span = RequestSpans.of(request)
+                .child(operation + " " + model.name())
+                .set("gen_ai.operation.name", operation)
+                .set("gen_ai.provider.name", "shoal")
+                .set("gen_ai.request.model", model.name());
+        return compute(request, call)
+                .onSuccess(result ->
+                        span.set("gen_ai.usage.input_tokens", result.tokens()).end())
+                .onFailure(failure -> span.fail(
+                                failure instanceof ApiException known ? String.valueOf(known.status()) : "_OTHER")
+                        .end());
     }
 
     private Future<Local.Embedded> compute(RoutingContext request, EmbeddingCall call) {

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -86,7 +87,8 @@ public record GenerationRequest(
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */
-    Local.StartGeneration start(int choice, String id, String user, @Nullable String form, boolean receipt) {
+    Local.StartGeneration start(
+            int choice, String id, String user, @Nullable String form, boolean receipt, @Nullable TraceContext trace) {
         return new Local.StartGeneration(
                 id,
                 prompts.get(choice),
@@ -99,7 +101,8 @@ public record GenerationRequest(
                 user,
                 form,
                 stream,
-                receipt);
+                receipt,
+                trace);
     }
 
     /**
@@ -123,7 +126,6 @@ public record GenerationRequest(
         for (JsonNode text :
                 stop.isArray() ? stop : JsonMapper.shared().createArrayNode().add(stop)) {
             if (!text.isString() || text.asString().length() > MAX_STOP_LENGTH || texts.size() == MAX_STOPS) {
-
                 throw ApiException.wrong(
                         "stop",
                         "stop must be one text or a list of up to " + MAX_STOPS + ", each of up to " + MAX_STOP_LENGTH

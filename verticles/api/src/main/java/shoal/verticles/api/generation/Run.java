@@ -10,10 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -82,13 +84,14 @@ final class Run {
             started.complete();
             return;
         }
+        TraceContext trace = request == null ? null : RequestSpans.context(request);
         // The order in which several choices interleave cannot be replayed.
-        String journal = form.journal() == null || wanted.prompts().size() > 1
-                ? null
-                : form.journal().deepCopy().put("created", createdSeconds).toString();
+        String journal = wanted.prompts().size() > 1 ? null : journal(trace);
         listen(index);
         shared.bus()
-                .ask(Addresses.START_GENERATION, wanted.start(index, generation(index), user, journal, wantsReceipts))
+                .ask(
+                        Addresses.START_GENERATION,
+                        wanted.start(index, generation(index), user, journal, wantsReceipts, trace))
                 .onFailure(started::fail)
                 .onSuccess(reply -> {
                     switch (reply) {
@@ -103,6 +106,15 @@ final class Run {
                         }
                     }
                 });
+    }
+
+    /** What a standby needs to resume the answer, in the same trace. Returns null for an answer that cannot be resumed. */
+    private @Nullable String journal(@Nullable TraceContext trace) {
+        if (form.journal() == null) {
+            return null;
+        }
+        ObjectNode journal = form.journal().deepCopy().put("created", createdSeconds);
+        return (trace == null ? journal : journal.put(TraceContext.HEADER, trace.traceparent())).toString();
     }
 
     void inherit(Local.GenerationAccepted accepted) {
@@ -189,7 +201,7 @@ final class Run {
                 choice.add(piece, current);
             }
             case Local.GenerationNews.Ended ended -> {
-                shared.metrics().first(ended.firstTokenMicros());
+                shared.metrics().generated(ended.tokens(), ended.firstTokenMicros(), ended.totalMicros());
                 receipts.ended(index, ended.receipt(), endedChoices + 1 == choices.size());
                 choice.end(ended, current);
                 if (++endedChoices == choices.size()) {
@@ -213,6 +225,9 @@ final class Run {
 
     private void fail(Answer current, ApiException failure) {
         cancel();
+        if (request != null && failure.status() >= 500) {
+            RequestSpans.of(request).fail(String.valueOf(failure.status())); // A stream has sent status 200 already.
+        }
         if (streamed) {
             log.fail(current.broken(failure));
             shared.streams().forget(id);

@@ -20,6 +20,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -30,7 +31,7 @@ import shoal.verticles.peer.Peers;
  * checked for them too. One event loop.
  */
 public final class DoorServer {
-    /** Names who asks, behind a word that only this process knows; a request with it is not handed on again. */
+    /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */
     private static final String HEADER = "Shoal-Door";
 
     private static final int MAX_REQUESTS = 65_536;
@@ -51,7 +52,8 @@ public final class DoorServer {
         this.profile = profile;
         this.key = key;
         this.port = port;
-        // connections stay open: of one that ends with its answer, the client loses what it has not read yet
+        // Connections stay open. If one closed with its response, the client would lose the bytes that it has not read
+        // yet.
         client = vertx.createHttpClient(new PoolOptions().setHttp1MaxSize(MAX_REQUESTS));
         byte[] random = new byte[16];
         new SecureRandom().nextBytes(random);
@@ -62,8 +64,9 @@ public final class DoorServer {
         endpoint.onStream(StreamKind.DOOR, this::serve);
     }
 
-    /** Who asked another coordinator, which handed the request on to this one; null for a request of this one's own. */
-    @Nullable String user(HttpServerRequest request) {
+    /** Returns the client of a forwarded request, or null for a request that came here directly. */
+    @Nullable
+    String user(HttpServerRequest request) {
         String sent = request.getHeader(HEADER);
         if (sent == null || sent.length() < word.length()) {
             return null;
@@ -76,8 +79,10 @@ public final class DoorServer {
 
     private void serve(FrameStream stream) {
         Profile.Cluster cluster = profile.cluster();
+        var inner = new Inner(stream);
         stream.onFrame(frame -> {
             switch (frame) {
+                case Frame.DoorTrace(TraceContext parent) -> inner.trace = parent;
                 case Frame.DoorAsk ask -> {
                     if (!stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer())) {
                         stream.refuse(
@@ -86,7 +91,7 @@ public final class DoorServer {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
                     } else {
-                        new Inner(stream).begin(ask);
+                        inner.begin(ask);
                     }
                 }
                 case Frame.Refused _ -> stream.reset();
@@ -102,7 +107,7 @@ public final class DoorServer {
                 && peer.cluster().equals(profile.cluster().name());
     }
 
-    /** Nothing that could be read as more than one line of a request. */
+    /** Refuses anything that could be read as more than one line of a request. */
     private static boolean isTaken(Frame.DoorAsk ask) {
         return (ask.method().equals("GET") || ask.method().equals("POST"))
                 && ask.path().matches("/(v1/|api/|tokenize|detokenize|rerank).*")
@@ -115,6 +120,7 @@ public final class DoorServer {
     private final class Inner {
         private final FrameStream stream;
         private @Nullable HttpClientRequest request;
+        private @Nullable TraceContext trace;
         private boolean gone;
         private boolean over;
 
@@ -144,6 +150,9 @@ public final class DoorServer {
             }
             if (!ask.lastEventId().isEmpty()) {
                 options.putHeader("Last-Event-ID", ask.lastEventId());
+            }
+            if (trace != null) {
+                options.putHeader(TraceContext.HEADER, trace.traceparent());
             }
             byte[] body = Frame.copy(ask.body());
             if (body.length > 0) {
@@ -180,7 +189,7 @@ public final class DoorServer {
         private void answer(HttpClientResponse response) {
             String type = response.getHeader("Content-Type");
             stream.send(new Frame.DoorHead(response.statusCode(), type == null ? "" : type));
-            stream.onDrain(response::resume); // known before it can be full, or the news might come too early
+            stream.onDrain(response::resume); // The handler must be there before the stream can fill.
             response.handler(bytes -> {
                 for (int at = 0; at < bytes.length(); at += Frame.DoorBytes.MAX_BYTES) {
                     int end = Math.min(bytes.length(), at + Frame.DoorBytes.MAX_BYTES);

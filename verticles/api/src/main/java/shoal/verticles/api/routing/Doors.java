@@ -22,11 +22,14 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -50,7 +53,7 @@ public final class Doors {
     private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(5);
     private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
-    /** One that did not answer is not asked for so long. */
+    /** A coordinator that did not answer is left alone for this long. */
     private static final long REST_NANOS = Duration.ofSeconds(3).toNanos();
 
     private static final Duration LOOKUP_PATIENCE = Duration.ofMillis(500);
@@ -108,6 +111,15 @@ public final class Doors {
     /** Whether a coordinator has fallen silent just now, so that a standby may be taking its model over. */
     boolean expectsTakeOver() {
         return System.nanoTime() - takeOverUntilNanos < 0;
+    }
+
+    /** Whether a coordinator that might serve this model has not answered yet, for a request that has waited since then. */
+    boolean awaitsAnswer(String model, long sinceNanos) {
+        return !silentSince.isEmpty()
+                && System.nanoTime() - sinceNanos < TAKE_OVER.toNanos()
+                && known.stream()
+                        .noneMatch(each ->
+                                each.card().name().equals(model) && each.card().accepting());
     }
 
     /** Completes when it is worth asking again. */
@@ -210,12 +222,12 @@ public final class Doors {
                 }));
     }
 
-    /** What one says of its own model. */
+    /** Asks a coordinator which model it serves. */
     private Future<List<Served>> ask(Contact coordinator) {
         return get(coordinator, "/v1/models", LOOK_TIMEOUT)
                 .map(body -> read(coordinator, body))
                 .onFailure(failure -> {
-                    LOG.debug("the door of {} is shut: {}", coordinator, failure.getMessage());
+                    LOG.debug("coordinator {} does not answer: {}", coordinator, failure.getMessage());
                     if (silentSince.put(coordinator.id(), System.nanoTime()) == null
                             && known.stream()
                                     .anyMatch(each -> each.card().accepting()
@@ -313,6 +325,10 @@ public final class Doors {
                 })
                 .onSuccess(stream -> {
                     var handed = new HandedOn(request.response(), stream, wanted, taken);
+                    TraceContext trace = RequestSpans.context(request);
+                    if (trace != null && stream.peer().has(Feature.TRACES)) {
+                        stream.send(new Frame.DoorTrace(trace));
+                    }
                     handed.begin(ask);
                     watch(handed, coordinator);
                 });

@@ -11,8 +11,7 @@ import shoal.verticles.bus.Local;
 public record Gateway(CommandBus bus, Doors doors) {
     public void start() {
         bus.answerLocally(Addresses.SWARM_STATE, _ -> doors.models().map(Gateway::state));
-        bus.answerLocally(
-                Addresses.WORK, _ -> Future.succeededFuture(new Local.Work(List.of(), Local.AuditState.NONE)));
+        bus.answerLocally(Addresses.WORK, _ -> Future.succeededFuture(Local.Work.NONE));
     }
 
     /** It never accepts a request itself, so each one is forwarded. */

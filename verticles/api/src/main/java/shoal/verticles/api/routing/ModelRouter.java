@@ -49,11 +49,12 @@ public final class ModelRouter {
     public Handler<RoutingContext> to(Route route, Predicate<String> meansOwn) {
         return request -> bodies.read(request)
                 .compose(body -> find(request, body.path("model").asString(""), meansOwn)
-                        .compose(model -> dispatch(request, body, model, route)))
+                        .compose(model -> dispatch(request, body, model, route, System.nanoTime())))
                 .onFailure(request::fail);
     }
 
-    private Future<Boolean> dispatch(RoutingContext request, ObjectNode body, ModelCard model, Route route) {
+    private Future<Boolean> dispatch(
+            RoutingContext request, ObjectNode body, ModelCard model, Route route, long sinceNanos) {
         return swarm().compose(state -> {
             boolean isOwn = model.name().equals(state.model());
             if (isOwn && state.accepting()) {
@@ -63,16 +64,33 @@ public final class ModelRouter {
                     isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.name());
             return elsewhere.compose(there -> there != null
                     ? forward(request, model.name(), there)
-                    : !isForwarded(request)
-                                    && doors.expectsTakeOver()
-                                    && !request.response().closed()
-                            ? doors.pause().compose(_ -> dispatch(request, body, model, route))
-                            : Future.failedFuture(ApiException.notReady(
-                                    isOwn
-                                            ? state.trouble()
-                                            : "the model '" + model.name()
-                                                    + "' is not ready; /health of its coordinator says why")));
+                    : isWorthWaiting(request, isOwn ? model.name() : null, sinceNanos)
+                            .compose(waits -> waits
+                                    ? doors.pause().compose(_ -> dispatch(request, body, model, route, sinceNanos))
+                                    : Future.failedFuture(ApiException.notReady(
+                                            isOwn
+                                                    ? state.trouble()
+                                                    : "the model '" + model.name()
+                                                            + "' is not ready; /health of its coordinator says why"))));
         });
+    }
+
+    /**
+     * A request waits during a failover. It also waits on a standby whose working coordinator is alive but slow to name its model,
+     * because a load balancer takes that standby for ready.
+     *
+     * @param ownModel null if the request is for another model
+     */
+    private Future<Boolean> isWorthWaiting(RoutingContext request, @Nullable String ownModel, long sinceNanos) {
+        if (isForwarded(request) || request.response().closed()) {
+            return Future.succeededFuture(false);
+        }
+        if (doors.expectsTakeOver()) {
+            return Future.succeededFuture(true);
+        }
+        return ownModel != null && doors.awaitsAnswer(ownModel, sinceNanos)
+                ? bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> work.duty() == Local.Duty.STANDBY)
+                : Future.succeededFuture(false);
     }
 
     /** Until the first byte of the answer, a standby can get the request in place of a coordinator that is gone. */
@@ -203,7 +221,7 @@ public final class ModelRouter {
         return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false));
     }
 
-    /** Who asks, so that nobody takes the place of all others: the machine that the request comes from. */
+    /** Names the client for the fair queue, by the address that its request comes from. */
     public String user(RoutingContext request) {
         String elsewhere = inner.user(request.request());
         if (elsewhere != null) {

@@ -1,0 +1,151 @@
+package shoal.verticles.coordinator;
+
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.TraceContext;
+import shoal.verticles.trace.Span;
+import shoal.verticles.trace.Tracer;
+
+/**
+ * The spans of one generation on its coordinator, named by OpenTelemetry's conventions for generative AI: the whole, and below it queue,
+ * prefill, decode and each failover. It runs on one event loop.
+ */
+final class GenerationTrace {
+    private final Span whole;
+    private final Stages stages;
+    private Span phase;
+    private @Nullable Span failover;
+    private long tokens;
+    private boolean computes;
+
+    /**
+     * Where a client's generation comes from.
+     *
+     * @param parent null for a request that began no trace
+     * @param responseId as the client sees it; null if it sees none
+     */
+    record Origin(
+            @Nullable TraceContext parent,
+            boolean isChat,
+            @Nullable String responseId) {
+        /** A request by QUIC or by the event bus. */
+        static final Origin PLAIN = new Origin(null, false, null);
+    }
+
+    /** Asks the pipeline's nodes for their spans, as {@link Frame.ExportSpans} does. */
+    interface Stages {
+        void export(TraceContext parent, boolean withDecode);
+    }
+
+    private GenerationTrace(Span whole, Stages stages) {
+        this.whole = whole;
+        this.stages = stages;
+        phase = whole.child("queue");
+    }
+
+    /** Returns null unless the generation is sampled. */
+    static @Nullable GenerationTrace begin(
+            Tracer tracer, Origin origin, String model, Scheduler.Request request, Stages stages) {
+        String operation = origin.isChat() ? "chat" : "text_completion";
+        Span whole = tracer.begin(
+                operation + " " + model,
+                origin.parent() == null ? Tracer.Kind.SERVER : Tracer.Kind.INTERNAL,
+                origin.parent(),
+                System.nanoTime());
+        if (!whole.isRecording()) {
+            return null;
+        }
+        whole.set("gen_ai.operation.name", operation)
+                .set("gen_ai.provider.name", "shoal")
+                .set("gen_ai.request.model", model)
+                .set("gen_ai.request.max_tokens", request.maxTokens())
+                .set("gen_ai.request.temperature", decimal(request.sampling().temperature()))
+                .set("gen_ai.request.top_p", decimal(request.sampling().topP()))
+                .set("gen_ai.response.model", model)
+                .set("gen_ai.usage.input_tokens", request.promptSize());
+        if (origin.responseId() != null) {
+            whole.set("gen_ai.response.id", origin.responseId());
+        }
+        return new GenerationTrace(whole, stages);
+    }
+
+    /** A plain cast would turn 0.7 into 0.699999988. */
+    private static double decimal(float value) {
+        return Double.parseDouble(Float.toString(value));
+    }
+
+    /** The scheduler has sent the first micro-batch. */
+    void admitted() {
+        computes = true;
+        next("prefill");
+    }
+
+    void cached(int promptTokens) {
+        whole.set("gen_ai.usage.cache_read.input_tokens", promptTokens);
+    }
+
+    void token() {
+        if (tokens++ == 0) {
+            exportStages(false);
+            next("decode");
+        }
+    }
+
+    /** The pipeline has stopped. Its nodes export now, because one that hands its work over ends before the generation does. */
+    void interrupted(String reason) {
+        if (failover == null) {
+            exportStages(true);
+            failover = whole.child("failover").set("shoal.failover.reason", reason);
+        }
+    }
+
+    /** @param exact whether the new stages compute the same bits as those before */
+    void resumed(Pipeline through, boolean exact) {
+        if (failover != null) {
+            failover.set("shoal.pipeline.epoch", through.epoch().number())
+                    .set("shoal.failover.exact", exact)
+                    .end();
+            failover = null;
+        }
+    }
+
+    void finished(Frame.StopReason reason) {
+        end(reason == Frame.StopReason.LENGTH ? "length" : "stop");
+    }
+
+    void failed(ErrorCode code) {
+        if (code == ErrorCode.CANCELLED) {
+            end("cancelled");
+        } else {
+            whole.fail(code.name().toLowerCase(Locale.ROOT));
+            end("error");
+        }
+    }
+
+    private void end(String finishReason) {
+        exportStages(true);
+        if (failover != null) {
+            failover.end();
+        }
+        phase.end();
+        whole.set("gen_ai.usage.output_tokens", tokens)
+                .set("gen_ai.response.finish_reasons", List.of(finishReason))
+                .end();
+    }
+
+    private void next(String name) {
+        phase.end();
+        phase = whole.child(name);
+    }
+
+    private void exportStages(boolean withDecode) {
+        TraceContext parent = phase.context();
+        if (computes && parent != null) {
+            stages.export(parent, withDecode);
+        }
+    }
+}
