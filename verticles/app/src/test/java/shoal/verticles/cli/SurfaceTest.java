@@ -1,0 +1,104 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+import shoal.codec.command.Command;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FrameType;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.api.MountedRoutes;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Compares what scripts, profiles, clients and peers rely on with the lists in {@code src/test/resources/surface}. With the environment
+ * variable {@code SHOAL_RECORD=1} it adds what is new to them. It never removes a line.
+ */
+class SurfaceTest {
+    private static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
+    private static final String LISTS = "verticles/app/src/test/resources/surface/";
+
+    @Test
+    void commandsAndOptions() throws IOException {
+        compare("commands.txt", words("shoal", ShoalCommand.line(new String[0])));
+    }
+
+    @Test
+    void profileKeys() throws IOException {
+        JsonNode schema = JsonMapper.shared().readTree(REPOSITORY.resolve("config/schema.json"));
+        compare("profile-keys.txt", keys("", schema));
+    }
+
+    @Test
+    void httpRoutes() throws IOException {
+        compare("routes.txt", MountedRoutes.list().stream());
+    }
+
+    @Test
+    void envelopesAndFrames() throws IOException {
+        compare(
+                "protocol.txt",
+                Stream.of(
+                                Command.NAMES.stream().map(name -> "envelope " + name),
+                                Stream.of(FrameType.values()).map(each -> numbered("frame", each.number(), each)),
+                                Stream.of(StreamKind.values()).map(each -> numbered("stream", each.number(), each)),
+                                Stream.of(ErrorCode.values()).map(each -> numbered("error", each.number(), each)))
+                        .flatMap(lines -> lines));
+    }
+
+    private static String numbered(String kind, int number, Enum<?> constant) {
+        return String.format(Locale.ROOT, "%s 0x%02x %s", kind, number, constant.name());
+    }
+
+    private static Stream<String> words(String name, CommandLine command) {
+        Stream<String> options = command.getCommandSpec().options().stream()
+                .flatMap(option -> Arrays.stream(option.names()))
+                .map(option -> name + " " + option);
+        Stream<String> below = command.getSubcommands().entrySet().stream()
+                .flatMap(each -> words(name + " " + each.getKey(), each.getValue()));
+        return Stream.concat(Stream.of(name), Stream.concat(options, below));
+    }
+
+    /** Each value of an enumeration is a promise too. */
+    private static Stream<String> keys(String prefix, JsonNode schema) {
+        return schema.path("properties").propertyStream().flatMap(property -> {
+            String key = prefix + property.getKey();
+            Stream<String> values =
+                    property.getValue().path("enum").valueStream().map(value -> key + "=" + value.asString());
+            return Stream.concat(Stream.of(key), Stream.concat(values, keys(key + ".", property.getValue())));
+        });
+    }
+
+    private static void compare(String name, Stream<String> offered) throws IOException {
+        Path list = REPOSITORY.resolve(LISTS + name);
+        var today = new TreeSet<>(offered.toList());
+        var promised = new TreeSet<>(Files.readAllLines(list));
+        if (System.getenv("SHOAL_RECORD") != null && promised.addAll(today)) {
+            Files.writeString(list, String.join("\n", promised) + "\n");
+        }
+        assertEquals(
+                Set.of(),
+                without(promised, today),
+                "These are gone, although " + LISTS + name + " promises them. Keep them working, if only as aliases.");
+        assertEquals(
+                Set.of(),
+                without(today, promised),
+                "These are new. Run this test with SHOAL_RECORD=1 to add them to " + LISTS + name + ", and commit it.");
+    }
+
+    private static Set<String> without(Set<String> all, Set<String> others) {
+        var rest = new TreeSet<>(all);
+        rest.removeAll(others);
+        return rest;
+    }
+}
