@@ -1,0 +1,149 @@
+package shoal.verticles.store;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import shoal.codec.base.Hash256;
+import shoal.codec.member.Charter;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.dht.SampleContacts;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.membership.SwarmBook;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Opens the stores in {@code src/test/resources/stores}, each written by the code of its time and named by its format numbers. Their keys
+ * belong to no machine. With the environment variable {@code SHOAL_RECORD=1} a missing store of today's formats is added.
+ */
+class EarlierStoresTest {
+    private static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
+    private static final Path STORES = REPOSITORY.resolve("verticles/app/src/test/resources/stores");
+
+    @TempDir
+    private Path root;
+
+    static List<String> stores() throws IOException {
+        try (Stream<Path> archives = Files.list(STORES)) {
+            return archives.map(each -> each.getFileName().toString()).sorted().toList();
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("stores")
+    void aStoreKeepsItsFilesPinsAndIdentityAndResumesItsFetch(String archive) throws IOException {
+        unpack(STORES.resolve(archive));
+        assertEquals(archive, formats() + ".zip");
+
+        try (ShardStore store = ShardStore.open(root, BlockHasher.plain())) {
+            for (SampleStore file : List.of(SampleStore.WHOLE, SampleStore.PINNED)) {
+                assertTrue(store.find(file.metainfo().infoHash()).orElseThrow().isWhole(), file.name());
+            }
+            Hash256 partial = SampleStore.PARTIAL.metainfo().piecesRoot();
+            assertEquals(
+                    SampleStore.PIECE + 100, store.find(partial).orElseThrow().heldBytes());
+            SampleStore.PARTIAL.fetch(store, 1);
+            assertArrayEquals(
+                    SampleStore.PARTIAL.bytes(),
+                    Files.readAllBytes(store.finish(partial).path()));
+        }
+        assertEquals(
+                List.of(SampleStore.PINNED.name()),
+                StoreCatalog.open(root, root.resolve("shards")).items().stream()
+                        .filter(StoreCatalog.Item::pinned)
+                        .map(item -> item.metainfo().name())
+                        .toList());
+        assertEquals(
+                Files.readString(root.resolve("expected-id")),
+                Identity.loadOrCreate(root.resolve("identity.pem")).nodeId().toHex());
+        assertEquals(
+                "node",
+                new ProfileReader().file(root.resolve("node.json")).read().role());
+        if (archive.contains("contacts")) {
+            assertEquals(SampleContacts.ALL, SampleContacts.read(root));
+        }
+        if (archive.contains("swarm")) {
+            SwarmBook book = SwarmBook.open(root).orElseThrow();
+            assertTrue(book.isOwner());
+            assertEquals("kitchen", book.name());
+        }
+    }
+
+    @Test
+    void aStoreOfTodaysFormatsIsCommitted() throws IOException {
+        SampleStore.write(root, REPOSITORY.resolve("config/node.json"));
+        SampleContacts.write(root);
+        SwarmBook.found(
+                root, new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1), "kitchen");
+        Path archive = STORES.resolve(formats() + ".zip");
+        if (System.getenv("SHOAL_RECORD") != null && !Files.exists(archive)) {
+            try (FileSystem zip = FileSystems.newFileSystem(archive, Map.of("create", "true"))) {
+                copy(root, zip.getPath("/"));
+            }
+        }
+        assertTrue(
+                Files.exists(archive),
+                "A format has changed. Run this test with SHOAL_RECORD=1, commit " + archive
+                        + ", and keep the others.");
+    }
+
+    /** Reads the format numbers that the store's files carry, as in {@code known1-map2}. */
+    private String formats() throws IOException {
+        var numbers = new TreeMap<String, Object>();
+        for (Path file : files(root)) {
+            String name = file.getFileName().toString();
+            String ending = name.substring(name.lastIndexOf('.') + 1);
+            if (ending.equals("known") || ending.equals("map")) {
+                numbers.put(ending, Files.readAllBytes(file)["SHOALMAP".length()]);
+            } else if (name.equals("contacts.txt")) {
+                numbers.put("contacts", Files.readString(file).split("[/ ]")[1]);
+            } else if (name.equals("swarm.json")) {
+                numbers.put("swarm", JsonMapper.shared().readTree(file).path("format"));
+            }
+        }
+        return numbers.entrySet().stream()
+                .map(each -> each.getKey() + each.getValue())
+                .collect(Collectors.joining("-"));
+    }
+
+    private void unpack(Path archive) throws IOException {
+        try (FileSystem zip = FileSystems.newFileSystem(archive)) {
+            copy(zip.getPath("/"), root);
+        }
+        for (Path file : files(root)) {
+            if (file.endsWith("identity.pem") && Files.getFileStore(file).supportsFileAttributeView("posix")) {
+                Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+            }
+        }
+    }
+
+    private static void copy(Path from, Path to) throws IOException {
+        for (Path file : files(from)) {
+            Path target = to.resolve(from.relativize(file).toString());
+            Files.createDirectories(target.getParent());
+            Files.copy(file, target);
+        }
+    }
+
+    private static List<Path> files(Path folder) throws IOException {
+        try (Stream<Path> all = Files.walk(folder)) {
+            return all.filter(Files::isRegularFile).toList();
+        }
+    }
+}
