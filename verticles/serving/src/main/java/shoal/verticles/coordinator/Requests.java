@@ -34,6 +34,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Takes requests for text: from programs by QUIC, from machines by the event bus, and from verticles of this process. */
@@ -345,6 +346,7 @@ final class Requests {
     private void goOnTold(Journal.Answer answer, Serving now) {
         Frame.JournalBegun begun = answer.begun();
         PreparedRequest prepared = PreparedRequest.inherited(now.model(), begun);
+        JsonNode form = JsonMapper.shared().readTree(begun.form());
         var request = new Local.StartGeneration(
                 begun.id(),
                 new Local.Prompt.Text(""),
@@ -358,11 +360,9 @@ final class Requests {
                 begun.form(),
                 true,
                 false,
-                TraceContext.parse(JsonMapper.shared()
-                        .readTree(begun.form())
-                        .path(TraceContext.HEADER)
-                        .asString("")));
+                TraceContext.parse(form.path(TraceContext.HEADER).asString("")));
         var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
+        told.isChat = form.path("chat").asBoolean(false);
         told.moved(now.pipeline(), answer.isExact());
         var tokens = new ArrayList<>(begun.prompt());
         SamplingState state = SamplingState.START;
@@ -401,6 +401,7 @@ final class Requests {
         private final ReplyDecoder decoder;
         private final AnswerClock clock;
         private Pipeline pipeline;
+        private boolean isChat;
         private boolean exact = true;
         private int recoveries;
         private int tokens;
@@ -416,6 +417,7 @@ final class Requests {
         /** @param inJournal whether standby coordinators follow it */
         Told(Local.StartGeneration request, ReplyDecoder decoder, Serving now, AnswerClock clock, boolean inJournal) {
             this.request = request;
+            isChat = request.prompt() instanceof Local.Prompt.Chat;
             this.clock = clock;
             this.inJournal = inJournal;
             if (inJournal) {
@@ -438,8 +440,7 @@ final class Requests {
 
         @Override
         public GenerationTrace.Origin origin() {
-            return new GenerationTrace.Origin(
-                    request.trace(), request.prompt() instanceof Local.Prompt.Chat, request.id());
+            return new GenerationTrace.Origin(request.trace(), isChat, request.id());
         }
 
         @Override
