@@ -30,9 +30,11 @@ final class OtlpTracer implements Tracer {
     private static final Duration FLUSH_BOUND = Duration.ofSeconds(3);
 
     private final SdkTracerProvider provider;
+    private final ReportingExporter exporter;
     private final io.opentelemetry.api.trace.Tracer sdk;
 
-    private OtlpTracer(SdkTracerProvider provider) {
+    private OtlpTracer(SdkTracerProvider provider, ReportingExporter exporter) {
+        this.exporter = exporter;
         this.provider = provider;
         sdk = provider.get("shoal");
     }
@@ -43,13 +45,16 @@ final class OtlpTracer implements Tracer {
         AttributesBuilder resource = Attributes.builder();
         export.resource().forEach(resource::put);
         LoggerFactory.getLogger(OtlpTracer.class).info("traces go to {}", export.url());
-        return new OtlpTracer(SdkTracerProvider.builder()
-                .addResource(Resource.create(resource.build()))
-                .setSampler(Sampler.parentBased(Sampler.traceIdRatioBased(export.percent() / 100.0)))
-                .addSpanProcessor(BatchSpanProcessor.builder(new ReportingExporter(exporter.build(), export.url()))
-                        .setScheduleDelay(BATCH_DELAY)
-                        .build())
-                .build());
+        var reporting = new ReportingExporter(exporter.build(), export.url());
+        return new OtlpTracer(
+                SdkTracerProvider.builder()
+                        .addResource(Resource.create(resource.build()))
+                        .setSampler(Sampler.parentBased(Sampler.traceIdRatioBased(export.percent() / 100.0)))
+                        .addSpanProcessor(BatchSpanProcessor.builder(reporting)
+                                .setScheduleDelay(BATCH_DELAY)
+                                .build())
+                        .build(),
+                reporting);
     }
 
     @Override
@@ -79,6 +84,7 @@ final class OtlpTracer implements Tracer {
     @Override
     public void close() {
         provider.shutdown().join(FLUSH_BOUND.toMillis(), TimeUnit.MILLISECONDS);
+        exporter.mute();
     }
 
     private final class SdkSpan implements Span {

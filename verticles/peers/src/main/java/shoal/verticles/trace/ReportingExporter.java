@@ -20,6 +20,7 @@ final class ReportingExporter implements SpanExporter {
     private final SpanExporter exporter;
     private final URI url;
     private final AtomicBoolean failing = new AtomicBoolean();
+    private volatile boolean muted;
 
     ReportingExporter(SpanExporter exporter, URI url) {
         this.exporter = exporter;
@@ -32,7 +33,7 @@ final class ReportingExporter implements SpanExporter {
         CompletableResultCode result = exporter.export(spans);
         return result.whenComplete(() -> {
             boolean failed = !result.isSuccess();
-            if (failing.getAndSet(failed) == failed) {
+            if (muted || failing.getAndSet(failed) == failed) {
                 return;
             }
             if (failed) {
@@ -44,6 +45,11 @@ final class ReportingExporter implements SpanExporter {
                 LOG.info("{} takes spans again", url);
             }
         });
+    }
+
+    /** An export that outlives its role must not write into the log of the roles that go on. */
+    void mute() {
+        muted = true;
     }
 
     private static String reason(CompletableResultCode result) {
