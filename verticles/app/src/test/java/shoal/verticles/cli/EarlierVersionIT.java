@@ -1,32 +1,43 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.verticles.trace.Collector;
 
-/** A node of protocol {@code shoal/1} beside today's. Its jar is built once from the history, into {@code .shoal/}. */
+/**
+ * Runs a node of the last release between today's nodes. That is the last {@code v*} tag, commit 4bd239e while there is none, or the
+ * revision that {@code SHOAL_EARLIER} names. Its jar is built once from the history, into {@code .shoal/}.
+ */
 @Tag("slow")
 final class EarlierVersionIT {
-    private static final String COMMIT = "4bd239e";
+    private static final String FIRST_RELEASE = "4bd239e";
 
     @TempDir
     private Path directory;
 
-    /** It signs nothing and cannot audit, and audits must neither accuse it nor wait for it. */
+    /** The first release signs nothing and cannot audit, so audits must neither accuse it nor wait for it. */
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void itsNodeComputesBetweenTodaysNodes(boolean audits) throws Exception {
+    @CsvSource({"false, false", "false, true", "true, true"})
+    void itsNodeComputesBetweenTodaysNodes(boolean audits, boolean traces) throws Exception {
         Path checkout = build();
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
-        try (var program = new Program(directory)) {
+        try (var collector = new Collector();
+                var program = new Program(directory)) {
+            String tracing = "trace.endpoint=" + (traces ? collector.endpoint() : "null");
             var up = program.start(
                     "up",
                     "up",
@@ -40,10 +51,23 @@ final class EarlierVersionIT {
                     "--set",
                     "coordinator.nodes=3",
                     "--set",
-                    "audit.hold=" + audits);
+                    "audit.hold=" + audits,
+                    "--set",
+                    tracing);
             String code = JoinIT.code(up.awaitLine("sh1-"));
             String bootstrap = up.awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1");
-            program.start("member", "join", code, "--port", "0", "--listen-addr", "127.0.0.1", "--set", secret);
+            program.start(
+                    "member",
+                    "join",
+                    code,
+                    "--port",
+                    "0",
+                    "--listen-addr",
+                    "127.0.0.1",
+                    "--set",
+                    secret,
+                    "--set",
+                    tracing);
             var old = program.launch(
                     "old",
                     List.of(
@@ -80,43 +104,63 @@ final class EarlierVersionIT {
                 assertEquals(List.of(alone), api.begin(1).texts());
                 api.awaitSwarm(swarm -> swarm.at("/audits/liars").isEmpty()
                         && swarm.at("/audits/confirmed").asInt() > 0 == audits);
+                if (traces) {
+                    assertTraced(collector, id);
+                }
             }
         }
     }
 
+    /** The nodes before and after the earlier one export their stages, and it is sent no frame that it does not know. */
+    private static void assertTraced(Collector collector, String earlierNode) throws InterruptedException {
+        List<Collector.Received> spans = collector.await(all -> exporters(all).size() >= 2
+                && all.stream().anyMatch(span -> span.name().startsWith("text_completion")));
+        assertFalse(exporters(spans).contains(earlierNode));
+        assertTrue(spans.stream().noneMatch(span -> span.name().equals("failover")), spans::toString);
+    }
+
+    private static Set<String> exporters(List<Collector.Received> spans) {
+        return spans.stream()
+                .filter(span -> span.name().startsWith("stage"))
+                .map(span -> span.attributes().get("service.instance.id"))
+                .collect(Collectors.toSet());
+    }
+
+    /** A tag on this very commit is no earlier version. */
+    private static String earlierVersion() throws IOException, InterruptedException {
+        Process git = new ProcessBuilder("git", "describe", "--tags", "--abbrev=0", "--match", "v*", "HEAD^")
+                .directory(Program.REPOSITORY.toFile())
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
+        String tag = new String(git.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+        return System.getenv().getOrDefault("SHOAL_EARLIER", git.waitFor() == 0 ? tag : FIRST_RELEASE);
+    }
+
     private Path build() throws IOException, InterruptedException {
-        Path checkout = Program.REPOSITORY.resolve(".shoal").resolve(COMMIT);
+        String version = earlierVersion();
+        Path checkout = Program.REPOSITORY.resolve(".shoal").resolve(version);
+        Path log = checkout.resolveSibling(version + ".log");
         if (!Files.exists(checkout.resolve("shoal.jar"))) {
             Files.createDirectories(checkout);
             Path archive = directory.resolve("sources.tar");
             assumeTrue(
-                    run(Program.REPOSITORY, "git", "archive", "--output", archive.toString(), COMMIT) == 0,
-                    "this clone lacks commit " + COMMIT);
-            assertEquals(0, run(checkout, "tar", "-xf", archive.toString()));
+                    run(Program.REPOSITORY, log, "git", "archive", "--output", archive.toString(), version) == 0,
+                    "this clone lacks " + version);
+            assertEquals(0, run(checkout, log, "tar", "-xf", archive.toString()));
+            String jarModule = Files.exists(checkout.resolve("verticles/app")) ? "verticles/app" : "verticles";
             assertEquals(
                     0,
-                    run(
-                            checkout,
-                            "mvn",
-                            "-q",
-                            "-B",
-                            "-Dmaven.test.skip",
-                            "-pl",
-                            "codec,native-bridge,verticles",
-                            "package"),
-                    "see .shoal/" + COMMIT + ".log");
+                    run(checkout, log, "mvn", "-q", "-B", "-DskipTests", "-pl", jarModule, "-am", "package"),
+                    "see " + log);
         }
         return checkout;
     }
 
-    private int run(Path folder, String... command) throws IOException, InterruptedException {
+    private static int run(Path folder, Path log, String... command) throws IOException, InterruptedException {
         var builder = new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         builder.environment().put("MAVEN_BASEDIR", folder.toString()); // The old tree lies within today's.
-        return builder.redirectOutput(ProcessBuilder.Redirect.appendTo(Program.REPOSITORY
-                        .resolve(".shoal")
-                        .resolve(COMMIT + ".log")
-                        .toFile()))
+        return builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .start()
                 .waitFor();
     }
