@@ -6,7 +6,10 @@ import io.opentelemetry.sdk.trace.export.SpanExporter;
 import java.net.URI;
 import java.util.Collection;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.logging.Level;
+import java.util.logging.Handler;
+import java.util.logging.LogRecord;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -14,8 +17,7 @@ import org.slf4j.LoggerFactory;
 final class ReportingExporter implements SpanExporter {
     private static final Logger LOG = LoggerFactory.getLogger(ReportingExporter.class);
 
-    /** The JDK forgets the level of a logger that nothing refers to. */
-    private static final java.util.logging.Logger SDK_LOG = java.util.logging.Logger.getLogger("io.opentelemetry");
+    private static final SdkLog SDK_LOG = new SdkLog();
 
     private final SpanExporter exporter;
     private final URI url;
@@ -25,7 +27,6 @@ final class ReportingExporter implements SpanExporter {
     ReportingExporter(SpanExporter exporter, URI url) {
         this.exporter = exporter;
         this.url = url;
-        SDK_LOG.setLevel(Level.OFF);
     }
 
     @Override
@@ -54,12 +55,9 @@ final class ReportingExporter implements SpanExporter {
 
     private static String reason(CompletableResultCode result) {
         Throwable failure = result.getFailureThrowable();
-        if (failure instanceof io.opentelemetry.exporter.internal.FailedExportException.HttpExportException refused
-                && refused.getResponse() != null) {
-            return "status " + refused.getResponse().getStatusCode();
-        }
-        Throwable cause = failure == null || failure.getCause() == null ? failure : failure.getCause();
-        return String.valueOf(cause);
+        return failure != null && failure.getCause() != null
+                ? failure.getCause().toString()
+                : SDK_LOG.refusal;
     }
 
     @Override
@@ -70,5 +68,34 @@ final class ReportingExporter implements SpanExporter {
     @Override
     public CompletableResultCode shutdown() {
         return exporter.shutdown();
+    }
+
+    /** Takes the SDK's log off the console. That log is also the only public place where the SDK gives a refusal's HTTP status. */
+    private static final class SdkLog extends Handler {
+        private static final Pattern STATUS = Pattern.compile("status code (\\d+)");
+
+        /** The JDK forgets the settings of a logger that nothing refers to. */
+        private final java.util.logging.Logger logger = java.util.logging.Logger.getLogger("io.opentelemetry");
+
+        private volatile String refusal = "an error status";
+
+        SdkLog() {
+            logger.setUseParentHandlers(false);
+            logger.addHandler(this);
+        }
+
+        @Override
+        public void publish(LogRecord line) {
+            Matcher status = STATUS.matcher(String.valueOf(line.getMessage()));
+            if (status.find()) {
+                refusal = "status " + status.group(1);
+            }
+        }
+
+        @Override
+        public void flush() {}
+
+        @Override
+        public void close() {}
     }
 }
