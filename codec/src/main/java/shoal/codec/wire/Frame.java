@@ -62,7 +62,7 @@ public sealed interface Frame {
     // ---------------------------------------------------------------------------------------------- CONTROL
 
     /**
-     * The first frame of a connection, from who opened it.
+     * The first frame of a connection, from the side that opened it.
      *
      * @param software name and version, for the reader of a log
      * @param cluster the cluster it belongs to; empty for a tool that belongs to none
@@ -190,7 +190,7 @@ public sealed interface Frame {
         }
     }
 
-    /** Asks who provides a key. */
+    /** Asks for the providers of a key. */
     record FindProviders(Hash256 key) implements Frame {
         @Override
         public FrameType type() {
@@ -358,7 +358,7 @@ public sealed interface Frame {
         }
     }
 
-    /** Others who follow the same file at the sender, and take connections; unasked, and again when there are more. */
+    /** Other peers that follow the same file at the sender, and take connections; unasked, and again when there are more. */
     record Followers(Hash256 piecesRoot, List<Contact> contacts) implements Frame {
         public Followers {
             requireRange("contacts", contacts.size(), 1, MAX_CONTACTS);
@@ -542,7 +542,7 @@ public sealed interface Frame {
      * How the tokens of a sequence are to be chosen. From the coordinator through all stages to the last one, so that it is there before
      * the first activations are.
      *
-     * @param stage index in the pipeline of who takes it; all but the last one hand it on
+     * @param stage the receiver's index in the pipeline; every stage but the last forwards it
      * @param promptSize how many tokens of the sequence were not generated
      * @param state with which the next token is to be chosen
      */
@@ -569,7 +569,7 @@ public sealed interface Frame {
      * Tokens of a sequence, behind {@link OpenSequence} on the same way, where sampling looks back at them. The last stage adds those
      * that it samples.
      *
-     * @param stage index in the pipeline of who takes it; all but the last one hand it on
+     * @param stage the receiver's index in the pipeline; every stage but the last forwards it
      * @param firstPosition of the first token in its sequence, from 0; what was known from there on is replaced
      */
     record SequenceTokens(long pipeline, Epoch epoch, int stage, long session, int firstPosition, List<Integer> tokens)
@@ -594,7 +594,7 @@ public sealed interface Frame {
 
     /**
      * The coordinator asks a stage to send once more what it sent of these slices, to a stage that took over behind it. The head's stage is
-     * who has logged it; the ones behind, up to the last stage, work on it. Nothing is sampled.
+     * that has logged it; the ones behind, up to the last stage, work on it. Nothing is sampled.
      */
     record Replay(BatchHead head) implements Frame {
         public Replay {
@@ -749,7 +749,7 @@ public sealed interface Frame {
      * A stage could not do a micro-batch; to the coordinator. {@link ErrorCode#NOT_FOUND}: it lacks earlier positions of the sessions,
      * which are to be computed again. {@link ErrorCode#LOST}: the next stage is gone.
      *
-     * @param sessions who must not go on; of the micro-batch's others nothing was computed either
+     * @param sessions those that must not go on; of the micro-batch's others nothing was computed either
      */
     record StageFailed(long pipeline, Epoch epoch, int microBatch, List<Long> sessions, ErrorCode code, String message)
             implements Frame {
@@ -854,9 +854,9 @@ public sealed interface Frame {
     // ------------------------------------------------------------------------------------------------ WATCH
 
     /**
-     * Whoever watches over machines asks one of them whether it is alive.
+     * A heartbeat: a coordinator asks a machine whether it is alive.
      *
-     * @param epoch the newest that the asker gave out; who stands behind an older one than another does is not obeyed
+     * @param epoch the newest that the asker gave out; a node does not obey an asker whose epoch is older than another's
      * @param number counts the questions on this stream
      */
     record Beat(Epoch epoch, int number) implements Frame {
@@ -908,7 +908,7 @@ public sealed interface Frame {
     /**
      * To the owner: it is so.
      *
-     * @param relieved whether whoever gave it work has taken that back; false if none answered in time
+     * @param relieved whether its coordinators have taken their work back; false if none answered in time
      */
     record Rested(Availability availability, boolean relieved) implements Frame {
         @Override
@@ -961,7 +961,7 @@ public sealed interface Frame {
     /** One stage of a running generation. */
     record StageEntry(NodeId node, LayerRange layers) {}
 
-    /** The generation has begun: the prompt's token ids, and who answers. */
+    /** The generation has begun: the prompt's token ids, and the stages that answer. */
     record GenerationStarted(List<Integer> promptTokens, List<StageEntry> stages) implements Frame {
         public static final int MAX_STAGES = 1024;
 
@@ -1146,7 +1146,7 @@ public sealed interface Frame {
      *
      * @param id by which its client knows it
      * @param form how it is told to the client; the HTTP server's own words
-     * @param user who asked
+     * @param user the client's address
      * @param prompt token ids
      * @param maxTokens how many may be generated
      * @param stop texts before which it ends

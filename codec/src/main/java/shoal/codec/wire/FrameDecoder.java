@@ -85,7 +85,7 @@ public final class FrameDecoder {
         }
     }
 
-    /** Where the stream's next bytes belong: who puts them there need not {@link #feed} them. Empty between two frames. */
+    /** Where the stream's next bytes belong: a caller that puts them there need not {@link #feed} them. Empty between two frames. */
     public ByteBuffer place() {
         return payload.slice();
     }

@@ -184,7 +184,7 @@ record RoleVerticles(
         if (file == null) {
             if (!profile.api().isLoopback()) {
                 LOG.warn(
-                        "whoever reaches {}:{} may use the model. Set api.keyFile to ask for a key.",
+                        "any client that reaches {}:{} may use the model. Set api.keyFile to require a key.",
                         profile.api().host(),
                         profile.api().port());
             }

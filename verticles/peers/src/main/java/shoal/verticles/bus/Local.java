@@ -336,7 +336,7 @@ public sealed interface Local {
     }
 
     /**
-     * Generate; what comes is told at {@link Addresses#generation}, which whoever asks listens to before.
+     * Starts a generation. Its news go to {@link Addresses#generation}, where the caller must be listening already.
      *
      * @param id chosen by the caller
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit

@@ -109,7 +109,7 @@ final class Follower implements Watch.Listener {
     String standsByFor() {
         NodeId leader = succession.leader();
         return leader == null
-                ? "whoever works for its model, and looks for that one"
+                ? "its model's working coordinator, and is still looking for it"
                 : "coordinator " + leader.toShortHex();
     }
 

@@ -49,7 +49,7 @@ final class Generations implements Served.Wires {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration STALL = Duration.ofSeconds(60);
 
-    /** Generations that are over and whose keys and values stay for those who begin alike. */
+    /** The prefix cache keeps the KV caches of this many finished generations. */
     private static final int MAX_KEPT = 16;
 
     private final Vertx vertx;
