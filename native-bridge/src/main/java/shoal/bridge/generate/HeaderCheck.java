@@ -11,8 +11,11 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.VocabularyFile;
 
 /** Finds from the header alone whether a model's layers can be built: every tensor's name, shape and type. */
 public final class HeaderCheck {
@@ -21,7 +24,7 @@ public final class HeaderCheck {
     /**
      * Builds all layers and drops them. No tensor of the file is read.
      *
-     * @throws shoal.codec.base.MalformedException as {@link Architectures#open}
+     * @throws MalformedException as {@link Architectures#open}
      */
     public static void require(ModelFile sparse) {
         var settings = new KernelSettings(KernelSettings.CPU, 1);
@@ -29,6 +32,15 @@ public final class HeaderCheck {
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
             Architectures.open(new Unread(sparse), all, StageSettings.of(kernels))
                     .close();
+        }
+    }
+
+    /** @throws MalformedException if the file is one shard or the vocabulary file of a split model */
+    public static void requireWhole(Gguf header) {
+        boolean isVocabulary = VocabularyFile.isOne(header);
+        if (isVocabulary || header.intValue(ShardKeys.SHARD_COUNT, 1) > 1) {
+            throw new MalformedException("this is " + (isVocabulary ? "the vocabulary file" : "one shard")
+                    + " of a split model; put its shards together with 'shoal join', or take the whole model");
         }
     }
 

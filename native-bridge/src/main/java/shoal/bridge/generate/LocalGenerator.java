@@ -115,12 +115,15 @@ public final class LocalGenerator implements AutoCloseable {
      */
     public record Token(int id, String text, float logprob, List<TokenLogprob> top) {}
 
-    /** Who hears what comes. */
+    /** Receives the tokens of a generation. */
     @FunctionalInterface
     public interface Listener {
         void token(Token token);
 
-        /** Asked before each token and before each part of a long prompt; false ends the generation. */
+        /**
+         * Asked before each token and before each part of a long prompt; false ends the generation. While this call lasts, another thread
+         * may use the generator with another context.
+         */
         default boolean wantsMore() {
             return true;
         }
@@ -460,6 +463,12 @@ public final class LocalGenerator implements AutoCloseable {
             }
         }
 
+        /** How many of a prompt's first tokens it would not compute again. The last one is always computed. */
+        public int reusable(int[] prompt) {
+            int same = Arrays.mismatch(held, 0, heldCount, prompt, 0, prompt.length);
+            return resumePoint(Math.clamp(prompt.length - 1, 0, same < 0 ? heldCount : same));
+        }
+
         /** Positions that have passed the stages, those that were read again included. */
         long computedPositions() {
             return computed;
@@ -503,7 +512,8 @@ public final class LocalGenerator implements AutoCloseable {
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable
+        MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             int firstRow = count - rows;
             int same = Arrays.mismatch(held, 0, heldCount, tokens, 0, count);
             int common = Math.min(same < 0 ? count : same, firstRow);

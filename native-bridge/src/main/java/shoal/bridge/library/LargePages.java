@@ -29,7 +29,7 @@ public final class LargePages {
     private static final int HUGE = 14;
 
     private static final Optional<MethodHandle> ADVISE = Optional.of(System.getProperty("os.name", ""))
-            .filter("Linux"::equals)
+            .filter(system -> system.equals("Linux") && NativeAccess.isAllowed())
             .flatMap(_ -> Linker.nativeLinker().defaultLookup().find("madvise"))
             .map(address -> Linker.nativeLinker()
                     .downcallHandle(
