@@ -1,7 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd"
+         child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
 
   <groupId>io.github.shoal-llm</groupId>
@@ -10,6 +11,7 @@
   <packaging>pom</packaging>
   <name>Shoal</name>
   <description>Ordinary machines share a language model</description>
+  <url>https://github.com/shoal-llm/shoal</url>
 
   <licenses>
     <license>
@@ -19,9 +21,27 @@
     </license>
   </licenses>
 
+  <developers>
+    <developer>
+      <id>shoal-llm</id>
+      <name>The Shoal authors</name>
+      <url>https://github.com/shoal-llm</url>
+    </developer>
+  </developers>
+
+  <scm child.scm.connection.inherit.append.path="false" child.scm.developerConnection.inherit.append.path="false" child.scm.url.inherit.append.path="false">
+    <connection>scm:git:https://github.com/shoal-llm/shoal.git</connection>
+    <developerConnection>scm:git:ssh://git@github.com/shoal-llm/shoal.git</developerConnection>
+    <url>https://github.com/shoal-llm/shoal</url>
+  </scm>
+
   <modules>
     <module>codec</module>
     <module>native-bridge</module>
+    <!-- These three are children of this pom, so that their users get nothing of the verticles' one. -->
+    <module>verticles/library</module>
+    <module>verticles/langchain4j</module>
+    <module>verticles/spring-ai</module>
     <module>verticles</module>
     <module>bench</module>
   </modules>
@@ -53,13 +73,16 @@
     <jline.version>4.5.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
+    <spring-ai.version>2.1.1</spring-ai.version>
     <twelvemonkeys.version>3.15.0</twelvemonkeys.version>
     <vertx.version>5.2.3</vertx.version>
     <webrtc-java.version>0.14.0</webrtc-java.version>
     <zxing.version>3.5.4</zxing.version>
 
     <!-- Tools of the build. -->
+    <central-publishing.version>0.12.0</central-publishing.version>
     <errorprone.version>2.50.0</errorprone.version>
+    <japicmp.version>0.27.0</japicmp.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <maven-antrun-plugin.version>3.1.0</maven-antrun-plugin.version>
@@ -67,9 +90,13 @@
     <maven-compiler-plugin.version>3.14.1</maven-compiler-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
     <maven-enforcer-plugin.version>3.6.2</maven-enforcer-plugin.version>
+    <maven-gpg-plugin.version>3.2.8</maven-gpg-plugin.version>
+    <maven-install-plugin.version>3.2.0</maven-install-plugin.version>
     <maven-jar-plugin.version>3.4.2</maven-jar-plugin.version>
+    <maven-javadoc-plugin.version>3.12.0</maven-javadoc-plugin.version>
     <maven-resources-plugin.version>3.3.1</maven-resources-plugin.version>
     <maven-shade-plugin.version>3.6.2</maven-shade-plugin.version>
+    <maven-source-plugin.version>3.4.0</maven-source-plugin.version>
     <maven-surefire-plugin.version>3.5.4</maven-surefire-plugin.version>
     <spotless.version>3.11.0</spotless.version>
 
@@ -81,6 +108,16 @@
 
     <!-- The highest JIT tier of unit tests; .ci/suite.sh lowers it for those that mostly wait. -->
     <shoal.test.tier>4</shoal.test.tier>
+
+    <!-- The library lends test fixtures to other modules, except in a release. -->
+    <shoal.fixtures.skip>false</shoal.fixtures.skip>
+
+    <!-- The modules whose public classes must stay compatible turn this off. -->
+    <japicmp.skip>true</japicmp.skip>
+
+    <!-- Only the library and its adapters document every parameter. -->
+    <shoal.doclint>none</shoal.doclint>
+    <shoal.doclint.strict>false</shoal.doclint.strict>
   </properties>
 
   <dependencyManagement>
@@ -131,6 +168,17 @@
         <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-native-bridge</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-library</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-library</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
       </dependency>
       <dependency>
         <groupId>io.github.shoal-llm</groupId>
@@ -225,15 +273,24 @@
         </exclusions>
       </dependency>
       <dependency>
-        <groupId>com.fasterxml.jackson.core</groupId>
-        <artifactId>jackson-databind</artifactId>
-        <version>${jackson2.version}</version>
-        <exclusions>
-          <exclusion>
-            <groupId>com.fasterxml.jackson.core</groupId>
-            <artifactId>*</artifactId>
-          </exclusion>
-        </exclusions>
+        <groupId>dev.langchain4j</groupId>
+        <artifactId>langchain4j-core</artifactId>
+        <version>${langchain4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.langchain4j</groupId>
+        <artifactId>langchain4j</artifactId>
+        <version>${langchain4j.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.springframework.ai</groupId>
+        <artifactId>spring-ai-model</artifactId>
+        <version>${spring-ai.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.springframework.ai</groupId>
+        <artifactId>spring-ai-client-chat</artifactId>
+        <version>${spring-ai.version}</version>
       </dependency>
       <dependency>
         <groupId>com.networknt</groupId>
@@ -366,6 +423,10 @@
         <plugin>
           <artifactId>maven-dependency-plugin</artifactId>
           <version>${maven-dependency-plugin.version}</version>
+        </plugin>
+        <plugin>
+          <artifactId>maven-install-plugin</artifactId>
+          <version>${maven-install-plugin.version}</version>
         </plugin>
         <plugin>
           <artifactId>maven-resources-plugin</artifactId>

@@ -75,6 +75,17 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-library</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-library</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.openai</groupId>
       <artifactId>openai-java</artifactId>
       <scope>test</scope>
@@ -84,10 +95,18 @@
       <artifactId>langchain4j-open-ai</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- The two clients need it. Its exclusions leave the choice of Jackson 2's core to Vert.x. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
+      <version>${jackson2.version}</version>
       <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>com.fasterxml.jackson.core</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>com.google.zxing</groupId>

@@ -38,6 +38,9 @@ class HouseTest {
     private static final List<String> MODULES = List.of(
             "codec",
             "native-bridge",
+            "verticles/library",
+            "verticles/langchain4j",
+            "verticles/spring-ai",
             "verticles/peers",
             "verticles/files",
             "verticles/torrents",
@@ -197,6 +200,13 @@ class HouseTest {
                 "codec.base",
                 "codec.gguf");
         may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
+
+        // The library stands on the engine alone, and its adapters on its public classes.
+        may("library", "bridge.generate", "bridge.kernel", "bridge.library", "bridge.model", "bridge.model.arch");
+        may("library", "bridge.model.text", "bridge.model.text.grammar", "bridge.model.text.jinja");
+        may("library", "bridge.model.text.reply", "codec.base", "codec.gguf", "codec.wire");
+        may("langchain4j", "library");
+        may("springai", "library");
 
         // The shared rooms, each after those it may use.
         may("verticles.config", "codec.base", "codec.wire");
@@ -617,8 +627,17 @@ class HouseTest {
                         "codec.command",
                         "bridge.convert",
                         "bridge.model.text",
+                        "library",
+                        "langchain4j",
                         "verticles",
                         "bench"),
+                libraryNever(
+                        "libraries but Jackson",
+                        name -> name.contains(".")
+                                && !name.matches("(java|shoal|org\\.jspecify|tools\\.jackson)\\..*")),
+                libraryNever(
+                        "log and prints nothing",
+                        name -> name.matches("java\\.(util\\.logging\\..*|lang\\.System\\$Logger|io\\.PrintStream)")),
                 alone("Vert.x", under("io.vertx"), "verticles", "bench"),
                 alone("a logger", under("org.slf4j"), "verticles", "bench"),
                 alone("JMH", under("org.openjdk.jmh"), "bench"),
@@ -792,10 +811,19 @@ class HouseTest {
     }
 
     private static Rule codecNever(String what, Predicate<String> forbidden) {
+        return never("codec has no " + what, "shoal\\.codec\\..*", forbidden);
+    }
+
+    /** The library's users choose their own frameworks and logging, and they get the codec with it. */
+    private static Rule libraryNever(String what, Predicate<String> forbidden) {
+        return never("the library has no " + what, "shoal\\.(library|codec\\..*)", forbidden);
+    }
+
+    private static Rule never(String name, String packages, Predicate<String> forbidden) {
         return new Rule(
-                "codec has no " + what,
+                name,
                 classes -> uses(classes)
-                        .filter(use -> use.getOriginClass().getPackageName().startsWith("shoal.codec."))
+                        .filter(use -> use.getOriginClass().getPackageName().matches(packages))
                         .filter(use -> forbidden.test(targetOf(use)))
                         .map(Dependency::getDescription)
                         .sorted()
