@@ -91,7 +91,13 @@ final class TypeSchema {
         var properties = new LinkedHashMap<String, Object>();
         var required = new ArrayList<String>();
         for (Property member : members) {
-            Map<String, Object> schema = present(member.type(), owner + "." + member.name());
+            String place = owner + "." + member.name();
+            Map<String, Object> schema = present(member.type(), place);
+            if (member.declaration().getAnnotation(MaxLength.class) instanceof MaxLength most) {
+                schema.put(
+                        lengthKey(schema, place),
+                        Options.within("@MaxLength of " + place, most.value(), 0, Integer.MAX_VALUE));
+            }
             properties.put(
                     member.name(),
                     described(complete && member.isOptional() ? orNull(schema) : schema, member.declaration()));
@@ -169,6 +175,15 @@ final class TypeSchema {
             return reference(name);
         }
         return schema;
+    }
+
+    private static String lengthKey(Map<String, Object> schema, String place) {
+        return switch (String.valueOf(schema.get("type"))) {
+            case "array" -> "maxItems";
+            case "string" -> "maxLength";
+            default ->
+                throw new IllegalArgumentException(place + " has @MaxLength, but it is neither a list nor a string");
+        };
     }
 
     private static Map<String, Object> reference(String name) {

@@ -20,7 +20,7 @@ final class TypedAnswer {
         } catch (JacksonException wrong) {
             String why = answer.finish() == Answer.Finish.LENGTH
                     ? "it was cut off after " + answer.usage().generatedTokens()
-                            + " tokens; raise Options.maxTokens, or ask for less"
+                            + " tokens; bound its lists and strings with @MaxLength, or raise Options.maxTokens"
                     : wrong.getOriginalMessage();
             throw new ShoalException(
                     Reason.INVALID_ANSWER,

@@ -29,11 +29,15 @@ final class JavaTypesTest {
 
     @Description("A dish")
     private record Dish(
-            @JsonProperty("other") String name,
+            @JsonProperty("other") @MaxLength(9) String name,
             Size size,
             @Description("in grams") Optional<Short> weight) {}
 
-    private record Order(List<Dish> dishes, @Nullable LocalDate day, Map<String, Boolean> flags, double[] prices) {}
+    private record Order(
+            List<Dish> dishes,
+            @Nullable LocalDate day,
+            Map<String, Boolean> flags,
+            @MaxLength(2) double[] prices) {}
 
     private record Tree(long value, Set<Tree> children) {}
 
@@ -55,12 +59,12 @@ final class JavaTypesTest {
     void nestedRecords() {
         assertJson("""
                 {'type':'object','properties':{'dishes':{'type':'array','items':{'type':'object','properties':{
-                'name':{'type':'string'},'size':{'type':'string','enum':['SMALL','LARGE']},
+                'name':{'type':'string','maxLength':9},'size':{'type':'string','enum':['SMALL','LARGE']},
                 'weight':{'anyOf':[{'type':'integer','minimum':-32768,'maximum':32767},{'type':'null'}],'description':'in grams'}},
                 'required':['name','size','weight'],'description':'A dish'}},
                 'day':{'anyOf':[{'type':'string','format':'date'},{'type':'null'}]},
                 'flags':{'type':'object','additionalProperties':{'type':'boolean'}},
-                'prices':{'type':'array','items':{'type':'number'}}},'required':['dishes','day','flags','prices']}
+                'prices':{'type':'array','items':{'type':'number'},'maxItems':2}},'required':['dishes','day','flags','prices']}
                 """, TypeSchema.forGrammar(Order.class));
         Order order = read("""
                 {'dishes': [{'name': 'soup', 'size': 'LARGE', 'weight': null}, {'name': 'tea', 'size': 'SMALL', 'weight': 5}],

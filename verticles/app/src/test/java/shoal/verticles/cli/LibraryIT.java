@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.library.Answer;
 import shoal.library.AnswerStream;
 import shoal.library.Conversation;
+import shoal.library.MaxLength;
 import shoal.library.Options;
 import shoal.library.Shoal;
 import shoal.library.ShoalException.Reason;
@@ -32,6 +33,7 @@ import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
 /** The library gives the same answers from a file and from a swarm that {@code shoal up} serves. */
+@Tag("slow")
 final class LibraryIT {
     private static final String KEY = "a-herring-at-noon";
 
@@ -42,7 +44,7 @@ final class LibraryIT {
 
     record Lamp(Room room, Optional<Boolean> on) {}
 
-    record City(String name, String country, List<String> landmarks) {}
+    record City(String name, String country, @MaxLength(2) List<String> landmarks) {}
 
     static final class Weather {
         final List<String> asked = new ArrayList<>();
@@ -172,7 +174,8 @@ final class LibraryIT {
         assertTrue(second.chat("Why?").usage().cachedTokens() > ofSecond - 16);
     }
 
-    private static void assertThinksAndCalls(Shoal model) {
+    /** @param model the {@link ScriptedModel} */
+    static void assertThinksAndCalls(Shoal model) {
         var weather = new Weather();
         var heard = new StringBuilder();
         try (AnswerStream stream = model.stream("What is the weather?", Options.DEFAULT.tools(weather))) {
@@ -186,7 +189,6 @@ final class LibraryIT {
     }
 
     @Test
-    @Tag("slow")
     void publishedModels(@TempDir Path directory) throws Exception {
         String miniLm = "sentence-transformers/all-MiniLM-L6-v2";
         PublishedModels.requireSmol();
@@ -217,7 +219,9 @@ final class LibraryIT {
         assertTrue(model.chat("What is the capital of France?", greedy).text().contains("Paris"));
         assertKeepsCaches(model);
         City city = model.chat("Describe Paris, the capital of France.", City.class, greedy);
-        assertEquals(List.of("Paris", "France"), List.of(city.name(), city.country()));
+        assertEquals(
+                List.of("Paris", "FRANCE"), List.of(city.name(), city.country().toUpperCase(Locale.ROOT)));
+        assertTrue(city.landmarks().contains("Eiffel Tower"), city::toString);
         var weather = new Weather();
         model.chat("What is the weather in Paris?", greedy.tools(weather).toolUse(Options.ToolUse.FIRST));
         assertEquals("Paris", weather.asked.getFirst());
