@@ -109,9 +109,6 @@
     <!-- The highest JIT tier of unit tests; .ci/suite.sh lowers it for those that mostly wait. -->
     <shoal.test.tier>4</shoal.test.tier>
 
-    <!-- The library lends test fixtures to other modules, except in a release. -->
-    <shoal.fixtures.skip>false</shoal.fixtures.skip>
-
     <!-- The modules whose public classes must stay compatible turn this off. -->
     <japicmp.skip>true</japicmp.skip>
 
@@ -710,9 +707,8 @@
     <profile>
       <id>release</id>
       <properties>
-        <!-- The suite has run before, and test fixtures are not published. -->
-        <maven.test.skip>true</maven.test.skip>
-        <shoal.fixtures.skip>true</shoal.fixtures.skip>
+        <!-- The suite runs before a release. -->
+        <skipTests>true</skipTests>
       </properties>
       <build>
         <plugins>

@@ -47,7 +47,7 @@
               <goal>test-jar</goal>
             </goals>
             <configuration>
-              <skip>${shoal.fixtures.skip}</skip>
+              <skip>false</skip>
               <includes>
                 <include>shoal/library/TestModels*</include>
               </includes>
