@@ -189,7 +189,7 @@ final class LocalModelTest {
             List<float[]> vectors = embedder.embed(texts);
             assertEquals(3, vectors.size());
             assertEquals(1, TestModels.dot(vectors.get(1), vectors.get(1)), 1e-5);
-            assertArrayEquals(embedder.embed(texts.get(0)), vectors.get(0));
+            assertArrayEquals(embedder.embed(texts.get(1)), vectors.get(1));
             assertArrayEquals(embedder.embed(texts.get(2)), vectors.get(2));
             assertTrue(TestModels.dot(vectors.get(1), vectors.get(2)) < 0.99);
             assertEquals(List.of(), embedder.embed(List.of()));
