@@ -65,19 +65,20 @@ final class ChatClientTest {
 
     @Test
     void aPromptsSettingsReachTheModel() {
-        ChatResponse response = client.prompt()
+        ChatResponse response = ChatClient.create(new ShoalChatModel(model, Options.DEFAULT.seed(5)))
+                .prompt()
                 .system("Be kind.")
                 .user("Hello")
-                .options(ChatOptions.builder().temperature(1.5).topK(9).maxTokens(3))
+                .options(ChatOptions.builder().temperature(1.5).topK(9).maxTokens(6))
                 .call()
                 .chatResponse();
         Answer expected = model.chat(
                 List.of(Message.system("Be kind."), Message.user("Hello")),
-                Options.DEFAULT.seed(5).stop(".").temperature(1.5).topK(9).maxTokens(3));
+                Options.DEFAULT.seed(5).temperature(1.5).topK(9).maxTokens(6));
         assertEquals(expected.text(), response.getResult().getOutput().getText());
         assertEquals("LENGTH", response.getResult().getMetadata().getFinishReason());
         assertEquals(
-                expected.usage().promptTokens() + 3,
+                expected.usage().promptTokens() + 6,
                 response.getMetadata().getUsage().getTotalTokens());
     }
 
