@@ -512,8 +512,7 @@ public final class LocalGenerator implements AutoCloseable {
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable
-        MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             int firstRow = count - rows;
             int same = Arrays.mismatch(held, 0, heldCount, tokens, 0, count);
             int common = Math.min(same < 0 ? count : same, firstRow);

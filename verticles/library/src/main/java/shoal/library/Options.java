@@ -235,8 +235,7 @@ public final class Options {
         return variables;
     }
 
-    @Nullable
-    Schema schema() {
+    @Nullable Schema schema() {
         return schema;
     }
 

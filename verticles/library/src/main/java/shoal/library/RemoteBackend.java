@@ -164,8 +164,7 @@ final class RemoteBackend implements Backend {
 
     private interface Lines {
         /** Null at the end. */
-        @Nullable
-        String next() throws IOException;
+        @Nullable String next() throws IOException;
 
         default void skipRest() throws IOException {
             while (next() != null) {}

@@ -61,15 +61,13 @@ record Request(
     }
 
     /** Null without tools, because some templates list even an empty list. */
-    @Nullable
-    List<?> tools() {
+    @Nullable List<?> tools() {
         return options.toolbox().offered().isEmpty()
                 ? null
                 : List.copyOf(options.toolbox().offered().values());
     }
 
-    @Nullable
-    Object schema() {
+    @Nullable Object schema() {
         return options.schema() instanceof Options.Schema schema ? schema.enforced() : null;
     }
 
