@@ -115,12 +115,15 @@ public final class LocalGenerator implements AutoCloseable {
      */
     public record Token(int id, String text, float logprob, List<TokenLogprob> top) {}
 
-    /** Who hears what comes. */
+    /** Receives the tokens of a generation. */
     @FunctionalInterface
     public interface Listener {
         void token(Token token);
 
-        /** Asked before each token and before each part of a long prompt; false ends the generation. */
+        /**
+         * Asked before each token and before each part of a long prompt; false ends the generation. While this call lasts, another thread
+         * may use the generator with another context.
+         */
         default boolean wantsMore() {
             return true;
         }
@@ -458,6 +461,12 @@ public final class LocalGenerator implements AutoCloseable {
                 heldCount = memory.length();
                 plan.hold(boxed(memory.snapshots()));
             }
+        }
+
+        /** How many of a prompt's first tokens it would not compute again. The last one is always computed. */
+        public int reusable(int[] prompt) {
+            int same = Arrays.mismatch(held, 0, heldCount, prompt, 0, prompt.length);
+            return resumePoint(Math.clamp(prompt.length - 1, 0, same < 0 ? heldCount : same));
         }
 
         /** Positions that have passed the stages, those that were read again included. */
