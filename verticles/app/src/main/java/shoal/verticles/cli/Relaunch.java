@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import java.net.URI;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.module.ResolvedModule;
@@ -339,17 +340,15 @@ public final class Relaunch {
         }
     }
 
+    /**
+     * Returns the jar that holds this class, or null if it runs from classes. The code source would not do: an AOT cache keeps the path
+     * that the jar had on the build machine.
+     */
     static @Nullable Path jar() {
-        try {
-            Path path = Path.of(Relaunch.class
-                    .getProtectionDomain()
-                    .getCodeSource()
-                    .getLocation()
-                    .toURI());
-            return Files.isRegularFile(path) ? path : null;
-        } catch (java.net.URISyntaxException | RuntimeException notAFile) {
-            return null;
-        }
+        String url = String.valueOf(Relaunch.class.getResource("Relaunch.class"));
+        return url.startsWith("jar:file:")
+                ? Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
+                : null;
     }
 
     private static boolean isWindows() {
