@@ -410,6 +410,13 @@ class HouseTest {
         may("verticles.api.embeddings", "bridge.model", "codec.wire");
         may("verticles.api", "verticles.api.embeddings");
 
+        may("verticles.trace", "verticles.config", "codec.base", "codec.wire");
+        for (String traced : List.of("api", "api.http", "api.embeddings", "api.generation", "coordinator")) {
+            may("verticles." + traced, "verticles.trace", "codec.wire");
+        }
+        may("verticles.inferencestage", "verticles.trace");
+        may("verticles.launcher", "verticles.trace");
+
         // What puts processes together.
         may("verticles.launcher", VERTICLES.toArray(String[]::new));
         may(
@@ -609,6 +616,7 @@ class HouseTest {
                 alone("Hazelcast", under("com.hazelcast").or(under("io.vertx.spi.cluster")), "verticles.bus"),
                 alone("the Vector API", under("jdk.incubator.vector"), "bridge.kernel.vector", "bridge.hash"),
                 alone("Vert.x Web", under("io.vertx.ext.web"), "verticles.api"),
+                alone("OpenTelemetry", under("io.opentelemetry"), "verticles.trace"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
                 alone(

@@ -17,6 +17,7 @@ public final class TrespasserManager {
     jdk.incubator.vector.FloatVector vector;
     io.vertx.ext.web.Router router;
     io.micrometer.core.instrument.Counter counter;
+    io.opentelemetry.api.trace.Span span;
     picocli.CommandLine commandLine;
     org.jline.reader.LineReader lines;
     javax.jmdns.JmDNS dns;

@@ -51,8 +51,7 @@ public final class HolderTable {
         boolean silent;
         boolean gone;
 
-        @Nullable
-        Long liedNanos;
+        @Nullable Long liedNanos;
 
         boolean isSuspect(long nowNanos) {
             return silent || hasLied(nowNanos);

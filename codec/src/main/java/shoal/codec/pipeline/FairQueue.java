@@ -33,8 +33,7 @@ final class FairQueue {
     }
 
     /** Returns the next sequence, or null. */
-    @Nullable
-    Sequence peek() {
+    @Nullable Sequence peek() {
         if (!again.isEmpty()) {
             return again.peekFirst();
         }

@@ -31,8 +31,7 @@ final class PrefixIndex {
     }
 
     /** The longest common prefix in whole pages that leaves at least one token to compute. Among equals the latest sequence wins. */
-    @Nullable
-    Match find(Sequence wanted, boolean atSnapshots) {
+    @Nullable Match find(Sequence wanted, boolean atSnapshots) {
         Match best = null;
         for (Sequence holder : holders) {
             int positions = reusable(holder, wanted) / PagePool.PAGE_POSITIONS * PagePool.PAGE_POSITIONS;

@@ -138,8 +138,7 @@ final class RouteSearch {
      *
      * @param keep whether the missing bytes take priority over everything else
      */
-    @Nullable
-    Route best(int sequences, boolean keep) {
+    @Nullable Route best(int sequences, boolean keep) {
         this.keep = keep;
         // The slowest node says nothing about links, so it alone would send a token to a far site and back for a
         // slightly evener cut.

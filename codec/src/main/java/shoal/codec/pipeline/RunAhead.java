@@ -152,8 +152,7 @@ final class RunAhead {
     }
 
     /** Returns the next slice of draft tokens after those in flight, or null if there is none yet. */
-    @Nullable
-    Slice next(Sequence sequence) {
+    @Nullable Slice next(Sequence sequence) {
         Guesses ahead = sequence.ahead;
         int first = sequence.dispatched;
         int guessed = sequence.size() + ahead.tokens.size();

@@ -87,15 +87,13 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Set<NodeId> leaving = Set.of();
         Duration patience = PATIENCE;
 
-        @Nullable
-        String failure;
+        @Nullable String failure;
 
         /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
         /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
-        @Nullable
-        Way tried;
+        @Nullable Way tried;
 
         boolean withAnswers;
         boolean passed;

@@ -111,11 +111,9 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
         final SampledMap<String, Peer> seeders = new SampledMap<>();
         final SampledMap<String, Peer> takers = new SampledMap<>();
 
-        @Nullable
-        Peer own;
+        @Nullable Peer own;
 
-        @Nullable
-        Peer get(String key) {
+        @Nullable Peer get(String key) {
             Peer seeder = seeders.get(key);
             return seeder != null ? seeder : takers.get(key);
         }

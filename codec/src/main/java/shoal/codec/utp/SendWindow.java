@@ -102,8 +102,7 @@ final class SendWindow {
     }
 
     /** The next lost packet, if it may go now. The first one after a cut of the window always may, since the reader waits for it. */
-    @Nullable
-    Segment repeat(long nowNanos) {
+    @Nullable Segment repeat(long nowNanos) {
         return !lost.isEmpty()
                         && (transmissions == latestAtCut
                                 || hasRoom(lost.first().payload.remaining()))

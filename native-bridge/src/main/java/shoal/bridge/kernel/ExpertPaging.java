@@ -49,12 +49,10 @@ public interface ExpertPaging {
      * @param inputs gives (tokens, hidden); it is called before this returns, or never
      * @return (tokens, hidden), or null to fetch the expert; so does the caller if the future fails
      */
-    @Nullable
-    CompletableFuture<float[]> computeElsewhere(int layer, int expert, int tokens, Supplier<float[]> inputs);
+    @Nullable CompletableFuture<float[]> computeElsewhere(int layer, int expert, int tokens, Supplier<float[]> inputs);
 
     /** Returns the listener for long waits on this thread, or null. */
-    @Nullable
-    LateExperts watcher();
+    @Nullable LateExperts watcher();
 
     /** The router sent one token of a sequence to an expert. */
     void chosen(SequenceMemory sequence, int layer, int expert);

@@ -30,8 +30,7 @@ final class Segmenter {
     private static final class Trie {
         final Map<Character, Trie> children = new HashMap<>();
 
-        @Nullable
-        AddedToken token;
+        @Nullable AddedToken token;
 
         int length;
 

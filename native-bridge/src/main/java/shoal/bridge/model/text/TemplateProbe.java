@@ -95,8 +95,7 @@ final class TemplateProbe {
     }
 
     /** The field from which the template reads the thoughts of a message like this one; null if it reads none or refuses them. */
-    @Nullable
-    String thoughtField(boolean hasText, boolean hasCalls) {
+    @Nullable String thoughtField(boolean hasText, boolean hasCalls) {
         for (String field : List.of("reasoning_content", "thinking", "reasoning", "tool_plan")) {
             List<Map<String, @Nullable Object>> turn = hasCalls ? call() : List.of(QUESTION, message("assistant", ""));
             turn.get(1).put(field, FIRST);

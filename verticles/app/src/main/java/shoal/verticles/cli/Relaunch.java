@@ -1,9 +1,9 @@
 package shoal.verticles.cli;
 
-import java.net.URI;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.module.ResolvedModule;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

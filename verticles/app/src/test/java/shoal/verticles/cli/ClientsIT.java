@@ -38,6 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.library.Shoal;
 
 /** The vendors' SDKs for JavaScript, Python and Java each hold a conversation with tools, whole and streamed, with one swarm. */
 final class ClientsIT {
@@ -82,6 +83,13 @@ final class ClientsIT {
         String report = ClientPrograms.run(
                 directory, ClientPrograms.SOURCES, Map.of("SHOAL_URL", url), List.of("node", "sdks.test.js"));
         assertTrue(report.contains("fail 0"), report);
+    }
+
+    @Test
+    void shoalsOwnLibrary() {
+        try (Shoal swarm = Shoal.connect(url)) {
+            LibraryIT.assertThinksAndCalls(swarm);
+        }
     }
 
     @Test

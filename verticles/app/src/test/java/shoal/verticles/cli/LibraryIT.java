@@ -123,6 +123,11 @@ final class LibraryIT {
             try (Shoal local = TestModels.open(scripted);
                     Shoal swarm = connect(address, scripted)) {
                 Stream.of(local, swarm).forEach(LibraryIT::assertThinksAndCalls);
+                // This file recommends nothing, and under a grammar its chances are spread out. Both take the likeliest
+                // token.
+                Options digits =
+                        Options.DEFAULT.maxTokens(20).schema("{\"type\": \"string\", \"pattern\": \"^[0-9]{9}$\"}");
+                assertAlike(local, swarm, model -> model.complete("Once", digits));
             }
             try (Shoal local = TestModels.open(embedder);
                     Shoal swarm = connect(address, embedder)) {

@@ -54,24 +54,18 @@ final class Source {
 
     State state = State.APART;
 
-    @Nullable
-    Contact contact;
+    @Nullable Contact contact;
 
-    @Nullable
-    NodeId id;
+    @Nullable NodeId id;
 
-    @Nullable
-    PeerKey key;
+    @Nullable PeerKey key;
 
-    @Nullable
-    PeerConnection peer;
+    @Nullable PeerConnection peer;
 
-    @Nullable
-    FrameStream stream;
+    @Nullable FrameStream stream;
 
     /** The adapter for a web server, while it is in use. */
-    @Nullable
-    WebSeed seed;
+    @Nullable WebSeed seed;
 
     String lastWord = "not tried yet";
     long nextTryNanos;
@@ -95,11 +89,9 @@ final class Source {
     boolean useless;
 
     private static final class PieceBuffer {
-        @Nullable
-        ByteBuffer bytes;
+        @Nullable ByteBuffer bytes;
 
-        @Nullable
-        Lease lease;
+        @Nullable Lease lease;
 
         void set(ByteBuffer newBytes, @Nullable Lease newLease) {
             release();

@@ -259,8 +259,7 @@ final class Catalog {
     }
 
     /** Returns the recorded file with this pieces root or info-hash, if any. */
-    @Nullable
-    Seeded known(Hash256 hash) {
+    @Nullable Seeded known(Hash256 hash) {
         Seeded file = seeded.get(hash);
         return file != null
                 ? file
@@ -271,8 +270,7 @@ final class Catalog {
     }
 
     /** By pieces root. */
-    @Nullable
-    Seeded at(Hash256 root) {
+    @Nullable Seeded at(Hash256 root) {
         return seeded.get(root);
     }
 

@@ -33,8 +33,7 @@ final class Seeded {
     /**
      * The placement of first copies. It is null for a file that this process fetched, which it trades like any peer.
      */
-    @Nullable
-    FirstCopies firstCopies;
+    @Nullable FirstCopies firstCopies;
 
     final Set<Session> followers = new LinkedHashSet<>();
 

@@ -123,8 +123,7 @@ final class Session {
     }
 
     /** Where others reach the peer; null if it takes no connections. */
-    @Nullable
-    Contact contact() {
+    @Nullable Contact contact() {
         return stream.peer().isReachable() ? stream.peer().contact() : null;
     }
 

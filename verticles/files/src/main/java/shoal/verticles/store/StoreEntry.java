@@ -24,11 +24,9 @@ final class StoreEntry {
 
     private @Nullable MemorySegment mapping;
 
-    @Nullable
-    PieceMap map; // of partial files
+    @Nullable PieceMap map; // of partial files
 
-    @Nullable
-    Fingerprint fingerprint; // Set for complete files only.
+    @Nullable Fingerprint fingerprint; // Set for complete files only.
 
     /**
      * Its size once all begun pieces have arrived, unless the download releases it first. The store's lock guards this.
@@ -43,8 +41,7 @@ final class StoreEntry {
     boolean settling; // Whether the file is complete but perhaps not yet on disk.
     boolean closed;
 
-    @Nullable
-    IOException syncFailure; // The failure of a background sync.
+    @Nullable IOException syncFailure; // The failure of a background sync.
 
     StoreEntry(Metainfo metainfo, Path path, FileChannel channel) {
         this.metainfo = metainfo;

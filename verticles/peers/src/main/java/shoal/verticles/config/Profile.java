@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -88,13 +87,6 @@ public record Profile(
             long quotaBytes,
             List<String> lookIn,
             boolean otherPrograms) {
-        /** The store of commands that are given none: SHOAL_STORE, or models_cache. */
-        public static Path defaultRoot(Map<String, String> environment) {
-            String named = environment.getOrDefault("SHOAL_STORE", "").strip();
-            return Path.of(
-                    named.isEmpty() ? "models_cache" : Home.of(environment).expand(named));
-        }
-
         public Path directoryPath() {
             return Path.of(directory);
         }

@@ -107,8 +107,7 @@ final class Served {
         IntFunction<ActivationType> activations(Model model);
 
         /** Returns null if there is no draft model. */
-        @Nullable
-        DraftModel draft();
+        @Nullable DraftModel draft();
 
         Tracer tracer();
 
@@ -191,8 +190,7 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable
-    Embeddings embeddings() {
+    @Nullable Embeddings embeddings() {
         return embeddings;
     }
 

@@ -88,8 +88,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             CopySender copies,
             Ways ways,
             @Nullable ExpertReports experts) {
-        @Nullable
-        FrameStream next() {
+        @Nullable FrameStream next() {
             return ways.next();
         }
 
@@ -556,8 +555,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Runs on the computing thread, and returns a frame to send or null. */
     private interface Task {
-        @Nullable
-        Frame run(Member member);
+        @Nullable Frame run(Member member);
     }
 
     private @Nullable Member member(long pipeline, Epoch epoch, int stage) {

@@ -34,6 +34,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
@@ -72,9 +73,7 @@ public final class PrefixVerticle extends VerticleBase {
         this.store = store;
         String made = profile.prefix().madeDirectory();
         shelf = new PrefixShelf(
-                made == null
-                        ? Profile.Store.defaultRoot(System.getenv()).resolve(PrefixShelf.MADE_DIRECTORY)
-                        : Home.path(made),
+                made == null ? DefaultStore.ofProcess().root().resolve(PrefixShelf.MADE_DIRECTORY) : Home.path(made),
                 store.root().resolve(PrefixShelf.KEPT_DIRECTORY),
                 profile.prefix().quotaBytes(),
                 LOG::warn);

@@ -26,8 +26,7 @@ final class PeerSession implements PeerWire.Owner {
     /** Whether it takes hash requests; libtorrent closes a v1 connection that carries one. */
     final boolean speaksV2;
     /** Where it takes connections, once that is known. */
-    @Nullable
-    Endpoint address;
+    @Nullable Endpoint address;
 
     private final TorrentSwarm swarm;
     private final PeerMessage.Handshake handshake;

@@ -183,8 +183,7 @@ final class TorrentSwarm {
         return pieces;
     }
 
-    @Nullable
-    Binding holderOf(int piece) {
+    @Nullable Binding holderOf(int piece) {
         if (pieces.get(piece)) {
             for (Binding binding : bindings.values()) {
                 if (binding.held.holds(piece, binding.span)) {
@@ -207,8 +206,7 @@ final class TorrentSwarm {
     }
 
     /** The file of a torrent of one file, if it has a v2 tree. */
-    @Nullable
-    HeldFile onlyFile() {
+    @Nullable HeldFile onlyFile() {
         TorrentInfo info = link.info();
         Binding binding = bindings.get(0);
         return info == null

@@ -56,8 +56,7 @@ final class WireSource implements ForeignPeer {
         final BitSet whole = new BitSet();
         int openBlocks;
 
-        @Nullable
-        Lease memory;
+        @Nullable Lease memory;
 
         Run(long offset, int size) {
             this.offset = offset;

@@ -61,8 +61,7 @@ final class Visitors {
     }
 
     /** The address under which the sender reaches the seeder, which itself announces over loopback; null if there is none. */
-    @Nullable
-    PeerAddress seederFor(HttpServerRequest request, PeerAddress sender) {
+    @Nullable PeerAddress seederFor(HttpServerRequest request, PeerAddress sender) {
         if (seederHost.isLoopbackAddress()) {
             return sender.isLoopback() ? PeerAddress.of(seederHost.getAddress(), 0) : null;
         }

@@ -45,8 +45,7 @@ final class NumberGrammar {
         }
 
         /** Returns the smallest integer within the limits, or null if there is no lower limit. */
-        @Nullable
-        BigInteger least() {
+        @Nullable BigInteger least() {
             if (min == null) {
                 return null;
             }
@@ -54,8 +53,7 @@ final class NumberGrammar {
             return minOpen && new BigDecimal(up).compareTo(min) == 0 ? up.add(BigInteger.ONE) : up;
         }
 
-        @Nullable
-        BigInteger greatest() {
+        @Nullable BigInteger greatest() {
             if (max == null) {
                 return null;
             }

@@ -88,8 +88,7 @@ final class StringGrammar {
     }
 
     /** Returns the GBNF of the same strings without quotes and escapes, or null if the schema allows every string. */
-    @Nullable
-    String unquoted(Map<String, @Nullable Object> schema, CodePoints alphabet) {
+    @Nullable String unquoted(Map<String, @Nullable Object> schema, CodePoints alphabet) {
         Constraints wanted = constraints(schema, Set.of());
         String lengths = times(wanted.min, wanted.max);
         if (!wanted.patterns.isEmpty()) {

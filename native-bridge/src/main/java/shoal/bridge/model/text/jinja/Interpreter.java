@@ -41,8 +41,7 @@ final class Interpreter {
             this.around = around;
         }
 
-        @Nullable
-        Value find(String name) {
+        @Nullable Value find(String name) {
             for (Scope scope = this; scope != null; scope = scope.around) {
                 Value value = scope.names.get(name);
                 if (value != null) {

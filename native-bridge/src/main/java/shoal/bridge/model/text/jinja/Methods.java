@@ -25,8 +25,7 @@ final class Methods {
     }
 
     /** The method of that name; null if the value has none. One that would change the value is undefined. */
-    @Nullable
-    Value find(Value of, String name) {
+    @Nullable Value find(Value of, String name) {
         return switch (of) {
             case Value.Text text -> {
                 Value.Function.Body body = ofText(text, name);

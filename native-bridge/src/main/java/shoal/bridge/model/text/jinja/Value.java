@@ -164,8 +164,7 @@ sealed interface Value {
         final int depth;
         int index;
 
-        @Nullable
-        Value changed;
+        @Nullable Value changed;
 
         final @Nullable Function recursion;
 

@@ -31,7 +31,7 @@ final class SamplingFields {
         refuseWhatThereIsNot(body);
         try {
             return new Sampling(
-                    number(body, "temperature", 1, 0, 2),
+                    number(body, "temperature", number(body, "default_temperature", 1, 0, 2), 0, 2),
                     whole(body, "top_k", 0, 0, Sampling.MAX_TOP_K),
                     number(body, "top_p", 1, 0, 1),
                     number(body, "min_p", 0, 0, 1),

@@ -145,7 +145,7 @@ public final class SwarmFeed {
 
     private String joinCommand() {
         Profile.Cluster cluster = profile.cluster();
-        return "./shoal node --config config/node.json --bootstrap "
+        return "shoal node --config node --bootstrap "
                 + shellWord(profile.bootstrap().getFirst())
                 + (cluster.name().equals("shoal") ? "" : " --cluster " + shellWord(cluster.name()))
                 + (cluster.secretFile() == null ? "" : " --listen-addr ITS_ADDRESS --set cluster.secretFile=FILE");

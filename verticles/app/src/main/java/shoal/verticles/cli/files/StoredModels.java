@@ -46,8 +46,7 @@ record StoredModels(Path root) {
     }
 
     /** The file that a name or the first digits of a hash mean; null if there is none. */
-    @Nullable
-    Path find(String name) throws IOException {
+    @Nullable Path find(String name) throws IOException {
         List<StoreCatalog.Item> named =
                 items().stream().filter(item -> item.isCalled(name)).toList();
         List<StoreCatalog.Item> whole =

@@ -20,8 +20,7 @@ import shoal.verticles.config.TextFile;
 /** Where the messages of a chat come from. */
 interface ChatInput extends AutoCloseable {
     /** @return the next line without its end, or null at the end of all */
-    @Nullable
-    String line(String sign) throws IOException;
+    @Nullable String line(String sign) throws IOException;
 
     /** Shows a few characters before the sign, also while a line is typed. Any thread may call it. */
     default void status(String text) {}

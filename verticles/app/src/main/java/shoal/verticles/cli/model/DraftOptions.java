@@ -24,8 +24,7 @@ final class DraftOptions {
     private boolean lookup;
 
     /** A drafter that owns what it opened, for so many positions; null for none. */
-    @Nullable
-    Drafter open(LocalModel model, Sampling sampling, ComputeOptions compute, long positions) throws IOException {
+    @Nullable Drafter open(LocalModel model, Sampling sampling, ComputeOptions compute, long positions) throws IOException {
         if (draft == null) {
             return lookup ? new PromptLookup() : null;
         }

@@ -9,6 +9,7 @@ import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
+import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -26,8 +27,6 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.MalformedException;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.ShardKeys;
-import shoal.codec.gguf.VocabularyFile;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
@@ -88,7 +87,7 @@ public final class LocalModel implements AutoCloseable {
                     ? file.header()
                     : Objects.requireNonNull(arrival).header();
             Architectures.requireGenerator(header); // An unsupported model is reported first.
-            requireWhole(header);
+            HeaderCheck.requireWhole(header);
             Tokenizer tokenizer = Tokenizers.of(header);
             long expertBytes = check.applyAsLong(header, tokenizer);
             String fastest = expertBytes > 0 ? KernelSettings.CPU : null;
@@ -143,15 +142,6 @@ public final class LocalModel implements AutoCloseable {
         return new ArrivingModel(file, arrival, kernels.readsWeightsInPlace());
     }
 
-    /** @throws MalformedException if it is a part of a model */
-    static void requireWhole(Gguf header) {
-        boolean isVocabulary = VocabularyFile.isOne(header);
-        if (isVocabulary || header.intValue(ShardKeys.SHARD_COUNT, 1) > 1) {
-            throw new MalformedException("this is " + (isVocabulary ? "the vocabulary file" : "one shard")
-                    + " of a split model; put its shards together with 'shoal join', or take the whole model");
-        }
-    }
-
     /** Adds the file's name to an error, unless the message begins with it. */
     static MalformedException inFile(Path model, RuntimeException failure) {
         String message = String.valueOf(failure.getMessage());
@@ -171,8 +161,7 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /** Null if its experts are not paged. */
-    @Nullable
-    ExpertCounts expertCounts() {
+    @Nullable ExpertCounts expertCounts() {
         return experts == null ? null : experts.counts();
     }
 

@@ -13,6 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.Perplexity;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -84,7 +85,7 @@ public final class PerplexityCommand implements Callable<Integer> {
         Path model = Models.resolve(modelName);
         try (ModelFile file = ModelFile.open(model);
                 Kernels opened = KernelChoice.of(settings).provider().open(settings)) {
-            LocalModel.requireWhole(file.header());
+            HeaderCheck.requireWhole(file.header());
             memoryOptions.requireWholeModel(file.header(), context, "f32");
             Perplexity.Estimate found = Perplexity.of(
                     file,

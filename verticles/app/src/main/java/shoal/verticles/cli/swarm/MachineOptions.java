@@ -88,8 +88,7 @@ final class MachineOptions {
         return store == null ? DefaultStore.ofProcess().ofCommand(otherwise) : store;
     }
 
-    @Nullable
-    String name() {
+    @Nullable String name() {
         return name;
     }
 

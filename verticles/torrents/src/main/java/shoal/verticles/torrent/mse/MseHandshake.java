@@ -59,8 +59,7 @@ final class MseHandshake {
     }
 
     /** Null while more bytes are needed. @throws MalformedException if they are neither this handshake nor the plain one */
-    @Nullable
-    Outcome take(ByteBuffer bytes) {
+    @Nullable Outcome take(ByteBuffer bytes) {
         ByteBuffer all = pending.putBytes(bytes).asBuffer();
         if (standsAt(all, 0, PLAIN_START)) {
             return new Outcome(all, null, null);

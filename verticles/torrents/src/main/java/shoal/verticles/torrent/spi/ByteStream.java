@@ -17,8 +17,7 @@ public interface ByteStream {
     Transport transport();
 
     /** The peer's numeric address; null where the transport hides it. */
-    @Nullable
-    Endpoint remote();
+    @Nullable Endpoint remote();
 
     /** Takes bytes as they come. They are held back until this is called, and a buffer is valid until the handler returns. */
     void onBytes(Consumer<ByteBuffer> handler);
