@@ -95,7 +95,7 @@ export interface Stats {
 
 export interface ReadOptions {
   signal?: AbortSignal;
-  /** Whether to wait while nobody has a shard, or to fail with "unavailable". Only `requestShard` fails by default. */
+  /** Whether to wait while no peer has a shard, or to fail with "unavailable". Only `requestShard` fails by default. */
   wait?: boolean;
 }
 
@@ -198,7 +198,7 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   getContent(): Promise<Content>;
   /** Fetches one shard before all others. */
   requestShard(index: number, options?: ReadOptions): Promise<Uint8Array<ArrayBuffer>>;
-  /** Waits while nobody has a shard. Fails with "full" when there is no room. The signal pauses it. */
+  /** Waits while no peer has a shard. Fails with "full" when there is no room. The signal pauses it. */
   downloadAll(
     onProgress?: (downloaded: number, total: number) => void,
     options?: { signal?: AbortSignal },
@@ -288,7 +288,7 @@ export interface TransportRequest {
 /** For Doppler's `setCustomShardLoader`. A torrent's swarm needs the manifest, to know each shard's file. */
 export function shardLoader(swarm: P2PSwarm, manifest?: Manifest): (index: number) => Promise<Uint8Array<ArrayBuffer>>;
 
-/** For Doppler's `p2p.transport`. It reports a miss where nobody has the shard, and Doppler goes on by HTTP. */
+/** For Doppler's `p2p.transport`. It reports a miss where no peer has the shard, and Doppler goes on by HTTP. */
 export function p2pTransport(
   swarm: P2PSwarm,
 ): (

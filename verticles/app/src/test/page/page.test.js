@@ -109,7 +109,7 @@ test("the page and its feed ask for the key", async () => {
 test("the remedy of a problem works, and pieces show by source", async () => {
   const problem = await page.locator("#problem", { hasText: "A node joins with" }).innerText();
   assert.ok(await button("Send").isDisabled());
-  node = shoal(...problem.split("with: ./shoal ")[1].split(" "), "--threads=1", "--device=cpu");
+  node = shoal(...problem.split("with: shoal ")[1].split(" "), "--threads=1", "--device=cpu");
   await page
     .locator(".transfer", { hasText: /(rendezvous|peers) [\d.]+ MB/ })
     .first()

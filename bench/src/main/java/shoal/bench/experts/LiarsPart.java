@@ -81,7 +81,7 @@ final class LiarsPart implements Part {
                 swarm.generate(new Frame.Generate(PROMPT, 1, Sampling.GREEDY)).stages();
         NodeId chosen =
                 (lie == Lie.WRONG_TOKEN || lie == Lie.ONE_LOGIT_BIT ? stages.getLast() : stages.getFirst()).node();
-        // It is not known who will be drawn to audit, so all but the first stage's node are ready to lie.
+        // It is not known which node will be drawn to audit, so all but the first stage's node are ready to lie.
         Set<NodeId> lying = lie != Lie.AS_AUDITOR
                 ? Set.of(chosen)
                 : swarm.nodes().stream().filter(node -> !node.equals(chosen)).collect(Collectors.toSet());

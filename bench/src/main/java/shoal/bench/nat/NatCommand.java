@@ -22,8 +22,9 @@ import shoal.bench.report.Report;
 /** The matrix of router kinds. */
 @Command(
         name = "nat",
-        description = "Connect homes behind each kind of router, in network namespaces: who reaches whom, how soon, and"
-                + " the share of relayed bytes. Needs Linux, root, iproute2, nftables and python3.")
+        description =
+                "Connect homes behind each kind of router, in network namespaces: which reach each other, how soon, and"
+                        + " the share of relayed bytes. Needs Linux, root, iproute2, nftables and python3.")
 public final class NatCommand extends BenchCommand {
     @Option(
             names = "--routers",

@@ -4,7 +4,7 @@ import java.util.Locale;
 
 /** The kinds of router in the lab. */
 enum Router {
-    /** It keeps one outer port for all peers, and lets anybody in. */
+    /** It keeps one outer port for all peers, and admits any sender. */
     OPEN,
     /** It keeps one outer port, and lets in only the addresses that were written to. */
     PORT,

@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 
 /**
- * Takes what memory is free, as pages of an empty file that the system drops as soon as somebody needs them. A virtual machine gets free
+ * Takes what memory is free, as pages of an empty file that the system drops as soon as a process needs them. A virtual machine gets free
  * memory from its host only when it is touched, at up to two seconds of processor time per GiB, and gives it back soon after it was freed:
- * without this, who races first pays for all. Does nothing where the system does not tell what is free.
+ * without this, the first contestant pays for all. Does nothing where the system does not tell what is free.
  */
 final class TakenMemory {
     private static final Path TOLD = Path.of("/proc/meminfo");

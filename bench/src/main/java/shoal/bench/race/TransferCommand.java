@@ -29,7 +29,7 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 
 /**
- * A file from one process to others over loopback, until it is whole, verified and on disk at each; the same for everybody else who
+ * A file from one process to others over loopback, until it is whole, verified and on disk at each; the same for each rival that
  * is installed, in turn. Every receiver is a new process, and its start counts.
  */
 @Command(
@@ -40,7 +40,7 @@ public final class TransferCommand extends BenchCommand {
     private static final double GIB = 1 << 30;
     /** What a process of ours may have beyond the page cache. */
     private static final double MEMORY_BYTES = 300e6;
-    /** Between two looks at the memory of those who run. */
+    /** Between two looks at the memory of the running processes. */
     private static final long LOOK_MILLIS = 100;
 
     @Option(
@@ -169,7 +169,7 @@ public final class TransferCommand extends BenchCommand {
                     }
                 } finally {
                     delete(work.resolve("side"));
-                    Rivals.runs("sync"); // nobody pays for what another has left to be written
+                    Rivals.runs("sync"); // No contestant pays for the dirty pages of another.
                 }
             }
         }
@@ -374,7 +374,7 @@ public final class TransferCommand extends BenchCommand {
                 // tried again
             }
         }
-        throw new IllegalStateException("nobody listens on port " + port + " after 10 s");
+        throw new IllegalStateException("nothing listens on port " + port + " after 10 s");
     }
 
     private static String awaitLine(Process server, String sign) throws IOException {

@@ -28,7 +28,7 @@ import shoal.verticles.store.ShardStore;
 public final class WarmReceiver {
     private WarmReceiver() {}
 
-    /** Arguments: host:port of the one who seeds, the store's directory, pieces roots or info-hashes. */
+    /** Arguments: host:port of the seeder, the store's directory, pieces roots or info-hashes. */
     public static void main(String[] arguments) throws Exception {
         Path directory = Path.of(arguments[1]);
         var profile = new ProfileReader()

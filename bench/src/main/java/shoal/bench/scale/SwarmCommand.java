@@ -7,7 +7,7 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.swarm.world.Crowd;
 
-/** A thousand nodes that are all cold, in virtual time: does everybody get the file, and what does it cost whom? */
+/** A thousand nodes that are all cold, in virtual time: it checks that each gets the file, and measures the uploads. */
 @Command(
         name = "swarm",
         description =
@@ -53,7 +53,7 @@ public final class SwarmCommand extends BenchCommand {
                         1)
                 .ratio("the origin's copies: 1.2 over what it sent", 1.2 / outcome.originCopies(), 1);
         if (!outcome.whole()) {
-            report.fail("not everybody who stayed has the whole file");
+            report.fail("not every node that stayed has the whole file");
         }
         return report;
     }

@@ -35,9 +35,9 @@ final class Kills {
     }
 
     /**
-     * One swarm, and one kill after another; whenever a stage has nobody left to take over, new nodes are started.
+     * One swarm, and one kill after another; whenever a stage has no replica left, new nodes are started.
      *
-     * @param ready whether those who take over hold the layers already; else they must fetch them first
+     * @param ready whether the nodes that take over hold the layers already; else they must fetch them first
      */
     void measure(boolean ready) throws IOException, InterruptedException {
         String kind = ready ? "a spare takes over" : "weights come from peers";

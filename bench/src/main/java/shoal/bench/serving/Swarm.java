@@ -58,7 +58,7 @@ final class Swarm implements AutoCloseable {
      * @param ready whether the others have the layers ready, and not only when they are needed
      */
     record Shape(int stages, int nodes, boolean ready) {
-        /** A node for each stage, and nobody else. */
+        /** A node for each stage, and no spare. */
         static Shape of(int stages) {
             return new Shape(stages, 1, true);
         }
@@ -102,7 +102,7 @@ final class Swarm implements AutoCloseable {
                     event(event.path("event").asString()).complete(event);
                 }
             } catch (IOException | JacksonException gone) {
-                // whoever waits for an event sees that the process ended
+                // A thread that waits for an event sees that the process ended.
             }
         }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bench.race.ShoalSide;
 import shoal.bench.report.Report;
 
-/** Two stages beside one process: one answer, a long prompt, and many answers at once. Who is not measured waits and takes no core. */
+/** Two stages beside one process: one answer, a long prompt, and many answers at once. The side that is not measured waits and takes no core. */
 final class Throughput {
     private static final int STAGES = 2;
     private static final int USERS = 8;

@@ -27,10 +27,10 @@ public sealed interface Command {
     /**
      * Get a shard and make its layers ready. The reply comes when they are, however long it takes.
      *
-     * @param model name of the model, if who asks knows it
-     * @param layers the shard's range, if who asks knows it
-     * @param infoHash of the shard's file (or its pieces root), if who asks knows it; the coordinator always does
-     * @param size of that file in bytes, which a pieces root does not prove; 0 if who asks does not know it
+     * @param model name of the model, if the sender knows it
+     * @param layers the shard's range, if the sender knows it
+     * @param infoHash of the shard's file (or its pieces root), if the sender knows it; the coordinator always does
+     * @param size of that file in bytes, which a pieces root does not prove; 0 if the sender does not know it
      * @param link a magnet link with further sources of the file, or null
      */
     record LoadShard(
@@ -139,8 +139,8 @@ public sealed interface Command {
      * @param stage index of this stage in the pipeline, from 0
      * @param shardId whose layers the stage runs
      * @param infoHash of the shard, so that it can be loaded if it is missing
-     * @param next who gets the activations; null for the last stage, which samples
-     * @param coordinator who gets sampled tokens and failures
+     * @param next the stage that gets the activations; null for the last stage, which samples
+     * @param coordinator the process that gets sampled tokens and failures
      * @param contextLength most positions that a sequence may take
      * @param close whether the node is to be that stage no longer
      * @param term under which the coordinator works for the model
@@ -189,7 +189,7 @@ public sealed interface Command {
 
     /**
      * Be ready to take over a stage at once: its layers are loaded; run them for a moment, so that all code on the way is compiled,
-     * and open connections to those who would be next to it.
+     * and open connections to its future neighbours.
      *
      * @param neighbours the stages before and behind, where there are any, and the coordinator
      */

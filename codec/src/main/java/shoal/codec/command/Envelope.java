@@ -2,7 +2,7 @@ package shoal.codec.command;
 
 import org.jspecify.annotations.Nullable;
 
-/** A command or its reply, with who and which. */
+/** A command or its reply, with its sender and id. */
 public sealed interface Envelope {
     int MAX_ID_BYTES = 128;
 

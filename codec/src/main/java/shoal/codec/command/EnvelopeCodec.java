@@ -29,7 +29,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Envelopes to JSON and back. A request is {@code {command, request_id, from, to, params}}, a reply {@code {command, request_id,
- * status: success|error, result | error}}. Keys that nobody knows are passed over; a wrong type names its field.
+ * status: success|error, result | error}}. Unknown keys are ignored; a wrong type names its field.
  */
 public final class EnvelopeCodec {
     public static final int MAX_BYTES = 64 * 1024;
@@ -429,7 +429,7 @@ public final class EnvelopeCodec {
 
     // ------------------------------------------------------------------------------------------------- reading
 
-    /** A request of which only who and which could be read; its reply is an error. */
+    /** A request of which only the sender and id could be read; its reply is an error. */
     public static final class BadRequestException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 

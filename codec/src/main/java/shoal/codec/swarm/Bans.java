@@ -16,20 +16,20 @@ public final class Bans<K> {
 
     private final Map<K, Ban> bans = new LinkedHashMap<>();
 
-    public boolean has(K who, long nowNanos) {
-        Ban ban = bans.get(who);
+    public boolean has(K peer, long nowNanos) {
+        Ban ban = bans.get(peer);
         return ban != null && nowNanos < ban.untilNanos;
     }
 
     /** Returns until when. */
-    public long add(K who, long nowNanos) {
-        Ban before = bans.remove(who);
+    public long add(K peer, long nowNanos) {
+        Ban before = bans.remove(peer);
         int times = before == null ? 0 : before.times;
         long until = nowNanos + (FIRST_NANOS << Math.min(times, MAX_DOUBLINGS));
         if (bans.size() >= MAX_KEPT) {
             bans.remove(bans.keySet().iterator().next());
         }
-        bans.put(who, new Ban(until, times + 1));
+        bans.put(peer, new Ban(until, times + 1));
         return until;
     }
 }

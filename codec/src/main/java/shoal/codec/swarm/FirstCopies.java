@@ -97,9 +97,9 @@ public final class FirstCopies {
     }
 
     /** Records that a reachable peer has announced these pieces. */
-    public void has(PeerKey who, int firstPiece, int count, long nowNanos) {
+    public void has(PeerKey peer, int firstPiece, int count, long nowNanos) {
         check(firstPiece, count);
-        BitSet its = known.computeIfAbsent(who, _ -> new BitSet());
+        BitSet its = known.computeIfAbsent(peer, _ -> new BitSet());
         for (int piece = its.nextClearBit(firstPiece); piece < firstPiece + count; piece = its.nextClearBit(piece)) {
             its.set(piece);
             copies[piece]++;
@@ -107,7 +107,7 @@ public final class FirstCopies {
                 continue;
             }
             long sinceSent = nowNanos - sentNanos[piece];
-            if (holder[piece] == who.value()) {
+            if (holder[piece] == peer.value()) {
                 takenNanos += (sinceSent - takenNanos) / 8;
             } else if (copies[piece] == 2) {
                 spreadNanos += (sinceSent - spreadNanos) / 8;
@@ -126,8 +126,8 @@ public final class FirstCopies {
     }
 
     /** Records that a peer has left, so that its pieces may be given out again. */
-    public void left(PeerKey who) {
-        BitSet its = known.remove(who);
+    public void left(PeerKey peer) {
+        BitSet its = known.remove(peer);
         if (its != null) {
             its.stream().forEach(piece -> {
                 if (--copies[piece] == 0 && holder[piece] == OTHERS) {
@@ -136,9 +136,9 @@ public final class FirstCopies {
             });
         }
         for (int piece = 0; piece < pieceCount; piece++) {
-            if (holder[piece] == who.value() && copies[piece] > 0 && sentNanos[piece] != Long.MAX_VALUE) {
+            if (holder[piece] == peer.value() && copies[piece] > 0 && sentNanos[piece] != Long.MAX_VALUE) {
                 holder[piece] = OTHERS;
-            } else if (holder[piece] == who.value()) {
+            } else if (holder[piece] == peer.value()) {
                 free(piece);
             }
         }

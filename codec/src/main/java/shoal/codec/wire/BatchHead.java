@@ -10,8 +10,8 @@ import shoal.codec.base.Epoch;
  *
  * @param pipeline whose stages they are: a coordinator gives each model that it serves a number
  * @param number of the micro-batch; counted on through all epochs, and from the greatest number to the smallest one
- * @param stage index in the pipeline of who is to work on it; one machine may run several
- * @param lastStage index of who works on it last and tells the coordinator; before the pipeline's end if it only fills up stages that
+ * @param stage index in the pipeline of the stage that is to compute it; one machine may run several
+ * @param lastStage index of the stage that computes it last and tells the coordinator; before the pipeline's end if it only fills up stages that
  *     took over
  */
 public record BatchHead(long pipeline, Epoch epoch, int number, int stage, int lastStage, List<Slice> slices) {

@@ -343,7 +343,7 @@ public sealed interface Frame {
     }
 
     /**
-     * The sender has given these pieces to another, and wants them fetched there: first copies go to everybody, the others come
+     * The sender has given these pieces to another, and wants them fetched there: first copies go to any peer, the others come
      * from each other.
      */
     record Placed(Hash256 piecesRoot, int firstPiece, int pieceCount) implements Frame {
@@ -608,7 +608,7 @@ public sealed interface Frame {
     }
 
     /**
-     * Sequences that nobody needs any more; from the coordinator to each stage.
+     * Sequences that are no longer needed; from the coordinator to each stage.
      *
      * @param beforeMicroBatch a sequence that a micro-batch of this number or a later one has touched is kept
      */
@@ -731,7 +731,7 @@ public sealed interface Frame {
      * The coordinator names to a stage the node that stands by for it, which gets copies of its keys and values while there is nothing
      * better to do.
      *
-     * @param to null for nobody any more
+     * @param to null to stop
      */
     record CopyTo(
             long pipeline, Epoch epoch, int stage, @Nullable Contact to) implements Frame {
@@ -873,7 +873,7 @@ public sealed interface Frame {
     /**
      * The answer, or, unasked, the news that the machine's availability has changed.
      *
-     * @param number of the beat that it answers; that of the last one if nobody asked
+     * @param number of the beat that it answers; that of the last one if it was not asked for
      * @param epoch the newest that the machine heard of, from whomever
      * @param wirePort TCP port that takes connections for as long as the process lives, 0 for none
      */
@@ -1195,7 +1195,7 @@ public sealed interface Frame {
         }
     }
 
-    /** The answer is whole, or nobody wants it any more. @param whole whether it is to be told once more if asked for */
+    /** The answer is whole, or no client wants it any more. @param whole whether it is to be told once more if asked for */
     record JournalEnded(String id, boolean whole, StopReason reason) implements Frame {
         public JournalEnded {
             requireText("id", id, MAX_TEXT_BYTES);

@@ -14,7 +14,7 @@ public enum StreamKind {
     STAGE(3),
     /** A program asks the coordinator for text; the answer streams back. */
     GENERATE(4),
-    /** A file is uploaded, piece by piece, by somebody who may. */
+    /** A file is uploaded, piece by piece, by an authorised key. */
     PUSH(5),
     /** Heartbeats between a coordinator and the machines that it gives work to; a machine's owner sends it to rest. */
     WATCH(6),

@@ -23,7 +23,7 @@ import shoal.codec.wire.Slice;
 public final class DraftBlock {
     private static final System.Logger LOG = System.getLogger(DraftBlock.class.getName());
 
-    /** While nobody asks for guesses, the block reads so many positions at once, which makes it nearly free. */
+    /** While no draft is requested, the block reads so many positions at once, which makes it nearly free. */
     private static final int MOST_UNREAD = 32;
 
     private static final TokenHistory NO_HISTORY = new TokenHistory(new int[0]);

@@ -25,7 +25,7 @@ public record Generation(
         EOS,
         /** A stop text. */
         STOP,
-        /** Whoever listens wants no more. */
+        /** The listener has cancelled. */
         CANCELLED
     }
 }

@@ -83,7 +83,7 @@ final class LibraryFile {
         }
     }
 
-    /** Never what somebody else has laid there. */
+    /** Creates a new file, so that it never loads one that another process has put there. */
     private static OutputStream create(Path file) throws IOException {
         return Channels.newOutputStream(Files.newByteChannel(
                 file,

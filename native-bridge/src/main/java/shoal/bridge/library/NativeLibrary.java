@@ -11,7 +11,7 @@ import java.util.Locale;
 /**
  * The project's own native library, built from src/main/c where a C compiler is. It lies in the jar as
  * {@code native/<os>-<arch>/libshoal.so} and is loaded from a private temporary file, which is gone once it is loaded. It stays
- * loaded as long as the JVM runs. Those who bind its symbols work without it too.
+ * loaded as long as the JVM runs. The classes that bind its symbols work without it too.
  */
 public sealed interface NativeLibrary {
     /** What the library's C header says; see shoal.h. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Has bytes of a mapped file that lie in memory in small pages come there again in {@linkplain LargePages large ones}: a file that was
  * fetched in pieces, above all. The pages of a block are let go of and read from the file once more, 2 MiB and some milliseconds at a
- * time; whoever reads them meanwhile waits for the disk, and reads the same. What is not on the disk yet, or is mapped by others too,
+ * time; a thread that reads them meanwhile waits for the disk, and reads the same. What is not on the disk yet, or is mapped by others too,
  * stays as it is. Linux alone; where it brings nothing, it stops after a few blocks.
  *
  * <p>Not safe for several threads. Close before the mapping.

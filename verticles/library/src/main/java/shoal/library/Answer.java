@@ -52,7 +52,7 @@ public record Answer(List<Message> messages, Finish finish, Usage usage, String 
         return messages.getLast().thought();
     }
 
-    /** {@return the calls in the last reply, which nobody has run} */
+    /** {@return the calls in the last reply, which have not been run} */
     public List<ToolCall> toolCalls() {
         return messages.getLast().toolCalls();
     }

@@ -31,7 +31,7 @@ final class Job {
     /** Ends the job for both sides. The first failure counts. */
     void fail(Throwable cause) {
         if (failure.complete(cause)) {
-            events.add(Ended.DONE); // This wakes the caller, who looks at the failure first.
+            events.add(Ended.DONE); // This wakes the caller, which looks at the failure first.
         }
     }
 

@@ -60,7 +60,7 @@ public final class ApiVerticle extends VerticleBase {
     private boolean isGateway;
     private int port;
 
-    /** @param key that clients must send, or null if anybody who reaches the port may ask */
+    /** @param key that clients must send, or null if any client may ask */
     public ApiVerticle(Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
         this(endpoint, bus, profile, key, KeepAlive.INTERVAL);
     }

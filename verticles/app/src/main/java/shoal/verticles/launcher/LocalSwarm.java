@@ -67,7 +67,7 @@ public final class LocalSwarm implements AutoCloseable {
             throws IOException, InterruptedException {
         var reader = new ProfileReader()
                 .file(ShippedProfile.write(role.text(), Files.createDirectories(directory)))
-                .set("cluster.drainSeconds=0"); // All roles end together, so nobody is left to take work over.
+                .set("cluster.drainSeconds=0"); // All roles end together, so no node is left to take work over.
         if (!isFree(reader.read().quic().port())) {
             reader.set("quic.port=0");
         }

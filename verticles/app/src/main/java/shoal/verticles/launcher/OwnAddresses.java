@@ -94,7 +94,7 @@ public final class OwnAddresses {
 
     /**
      * Whether this process takes part in the clustered bus. It does not where the bootstrap has none, or where a router hides it
-     * and nobody has said that the router forwards ports.
+     * and no setting says that the router forwards ports.
      */
     boolean joinsBus(Frame.@Nullable Welcome welcome) throws IOException {
         if (!profile.cluster().eventBus()) {

@@ -68,7 +68,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
         return found;
     }
 
-    /** One line with the addresses, and who reaches them. */
+    /** One line with the addresses, and which machines reach them. */
     public String describe() {
         return "tracker at " + addresses.getFirst() + " and " + addresses.getLast()
                 + (isLoopback ? " (this machine only; for others set tracker.host=0.0.0.0)" : "");

@@ -199,7 +199,7 @@ public final class RoleProcess {
         return Objects.requireNonNull(running, "the role does not run");
     }
 
-    /** Lets somebody listen on the bus before the role's verticles start. Call it before {@link #run}. */
+    /** Lets the caller listen on the bus before the role's verticles start. Call it before {@link #run}. */
     void beforeVerticles(Consumer<CommandBus> listener) {
         beforeVerticles = listener;
     }
@@ -457,7 +457,7 @@ public final class RoleProcess {
         }
     }
 
-    /** A node that is pinned to a shard and has its file is ready before anybody knows of it. */
+    /** A node that is pinned to a shard and has its file is ready before any peer knows of it. */
     private void loadPinnedShard(ShardStore files, StageHost stages) throws IOException {
         Integer pinned = profile.shard().id();
         if (pinned == null) {

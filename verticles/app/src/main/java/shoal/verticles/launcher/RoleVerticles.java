@@ -98,7 +98,7 @@ record RoleVerticles(
             all.add(new FileServerVerticle(
                     files, bus, profile.upload(), profile.upload().httpHost(), httpPort));
         }
-        if (role == Role.RENDEZVOUS) { // where nobody may push, it says which key would have to be allowed
+        if (role == Role.RENDEZVOUS) { // Even without push.allow, it names the key that would need it.
             all.add(new PushVerticle(quic, files, bus, profile));
         }
         all.addAll(fetching());

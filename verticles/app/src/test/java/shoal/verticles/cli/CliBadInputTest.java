@@ -198,7 +198,7 @@ final class CliBadInputTest {
         rendezvous --set cluster.secretFile=D/none        | 1 | none cannot be read. Copy it from a machine of the cluster
         rendezvous --set cluster.secretFile=G/tiny-secret | 1 | has 16..4096 bytes, found 1
         generate --at nowhere --prompt x                  | 1 | 'nowhere' is no address
-        generate --prompt x                               | 2 | (--model=MODEL | --at=HOST:PORT)
+        generate --model x --at y --prompt x              | 2 | are mutually exclusive
         generate --frob                                   | 2 | --help
         dance                                             | 2 | 'dance'
         demo --nodes 0                                    | 2 | --nodes is 0, allowed 1..32

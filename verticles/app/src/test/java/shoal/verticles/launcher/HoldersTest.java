@@ -198,7 +198,7 @@ class HoldersTest {
         String why =
                 assertThrows(PeerRefusedException.class, this::assertAnswers).getMessage();
         assertTrue(
-                why.matches(".*nobody has expert [4-7] of layer \\d: node " + b.toShortHex()
+                why.matches(".*no holder has expert [4-7] of layer \\d: node " + b.toShortHex()
                         + " had it last, and has been gone.*"),
                 () -> why + swarm.log.rest());
 

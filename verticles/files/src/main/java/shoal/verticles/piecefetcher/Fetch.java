@@ -285,7 +285,7 @@ final class Fetch implements Sources.Listener {
         long now = MachineDriver.nowNanos();
         if (metainfo == null && !identifying && !deciding && now - startNanos > settings.stallSeconds * 1000L * MILLI) {
             failAfterAsking(
-                    "nobody who was asked within " + settings.stallSeconds + " s gave its metadata"
+                    "no peer that was asked within " + settings.stallSeconds + " s gave its metadata"
                             + (wanted.isUnnamed() ? "" : " (" + wanted.hash().toShortHex() + ")"),
                     ". Start a seeder, or name one.");
             return;
@@ -338,7 +338,7 @@ final class Fetch implements Sources.Listener {
                     }
                 });
             } else if (lacks != null && sources.isEmpty()) {
-                String reason = lacks + ". Nobody is known who could be asked: name somebody who has it.";
+                String reason = lacks + ". No source is known: name a peer that has it.";
                 torrentSources(key).onSuccess(others -> {
                     if (others.isEmpty() && sources.isEmpty()) {
                         fail(reason);

@@ -318,7 +318,7 @@ final class Sources {
     @Override
     public String toString() {
         return all.isEmpty()
-                ? "nobody is known"
+                ? "no source is known"
                 : all.stream()
                         .limit(8)
                         .map(source -> source + " (" + source.lastWord + ")")

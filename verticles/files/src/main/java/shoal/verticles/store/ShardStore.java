@@ -106,12 +106,12 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /** Protects a file from eviction and deletion until each hold is {@link #release released}. */
-    public void hold(Hash256 piecesRoot, String who) throws IOException {
-        notes.hold(piecesRoot, who);
+    public void hold(Hash256 piecesRoot, String user) throws IOException {
+        notes.hold(piecesRoot, user);
     }
 
-    public void release(Hash256 piecesRoot, String who) throws IOException {
-        notes.release(piecesRoot, who);
+    public void release(Hash256 piecesRoot, String user) throws IOException {
+        notes.release(piecesRoot, user);
     }
 
     /** Registers a listener for deleted and evicted files. It runs on the deleting thread. */

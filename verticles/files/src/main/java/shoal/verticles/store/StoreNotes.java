@@ -65,17 +65,17 @@ final class StoreNotes {
         return isPinned(piecesRoot) || !users(piecesRoot).isEmpty();
     }
 
-    synchronized void hold(Hash256 piecesRoot, String who) throws IOException {
-        users.computeIfAbsent(piecesRoot, _ -> new ArrayList<>()).add(who);
+    synchronized void hold(Hash256 piecesRoot, String user) throws IOException {
+        users.computeIfAbsent(piecesRoot, _ -> new ArrayList<>()).add(user);
         writeUsers(piecesRoot);
         touched.remove(piecesRoot);
         touch(piecesRoot);
     }
 
-    synchronized void release(Hash256 piecesRoot, String who) throws IOException {
+    synchronized void release(Hash256 piecesRoot, String user) throws IOException {
         List<String> all = users.get(piecesRoot);
         if (all != null) {
-            all.remove(who);
+            all.remove(user);
             if (all.isEmpty()) {
                 users.remove(piecesRoot);
             }

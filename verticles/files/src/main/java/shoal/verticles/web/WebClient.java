@@ -205,7 +205,7 @@ public final class WebClient {
         return switch (failure) {
             case PermanentFailureException _ -> String.valueOf(failure.getMessage());
             case UnknownHostException _ -> "there is no host by that name";
-            case ConnectException _ -> "nobody answers there";
+            case ConnectException _ -> "nothing answers there";
             case SocketTimeoutException _ -> "the server has sent nothing for too long";
             default -> WebAddress.redact(Objects.requireNonNullElse(failure.getMessage(), failure.toString()));
         };

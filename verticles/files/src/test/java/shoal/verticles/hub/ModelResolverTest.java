@@ -210,7 +210,7 @@ class ModelResolverTest {
         assertEquals(List.of(), hub.requests);
         environment.remove("HF_HUB_OFFLINE");
         hub.close();
-        assertRefused(NAME + ":Q4_K_M", "nobody answers there", "The cache has Q8_0");
+        assertRefused(NAME + ":Q4_K_M", "nothing answers there", "The cache has Q8_0");
         environment.put("SHOAL_HUB_REFRESH", "1");
         assertEquals(file, resolve(NAME + ":Q8_0"));
         Files.delete(cached("trees/" + hub.commit() + ".json")); // Older clients write none.

@@ -361,7 +361,7 @@ class PieceTransferTest {
         Hash256 unknown = Hash256.sha256("nobody".getBytes(StandardCharsets.UTF_8));
         var failure = assertThrows(CompletionException.class, () -> await(node.fetch(unknown, "shard-9.gguf")));
         String line = String.valueOf(failure.getCause().getMessage());
-        assertTrue(line.startsWith("shard-9.gguf: nobody who was asked within 3 s gave its metadata"), line);
+        assertTrue(line.startsWith("shard-9.gguf: no peer that was asked within 3 s gave its metadata"), line);
         assertTrue(line.contains("rendezvous " + empty.endpoint.nodeId().toShortHex()), line);
     }
 

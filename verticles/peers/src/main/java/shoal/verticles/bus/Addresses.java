@@ -47,7 +47,7 @@ public final class Addresses {
     /** The torrent verticle answers with the hybrid torrent of the whole file with this pieces root or info-hash, and where it is seeded. */
     public static final Ask<Hash256, TorrentLink> LINK_OF = new Ask<>("local.link-of");
 
-    /** The torrent verticle answers with whom it has asked for the file with this pieces root, and what came of it; empty for nobody. */
+    /** The torrent verticle answers with the sources that it has asked for the file with this pieces root, and what came of it; empty if it asked none. */
     public static final Ask<Hash256, String> TORRENT_SOURCES = new Ask<>("local.torrent-sources");
 
     /** The piece fetcher listens. */
@@ -170,7 +170,7 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.AskWork, Local.Work> WORK = new Ask<>("local.work");
 
-    /** Whoever runs a coordinator beside a seeder answers with the hybrid torrent of the model of this name. */
+    /** A process that runs a coordinator beside a seeder answers with the hybrid torrent of the model of this name. */
     public static final Ask<String, TorrentLink> MODEL_LINK = new Ask<>("local.model-link");
 
     /** Each verticle publishes the milestones that it reaches. */

@@ -36,7 +36,7 @@ import shoal.verticles.identity.ClusterSecret;
 
 /**
  * The clustered event bus: one Hazelcast member per process, joined over TCP at addresses that a peer's welcome named. Hazelcast
- * keeps the bus's subscriptions and nothing else; who has which file is the DHT's matter.
+ * keeps the bus's subscriptions and nothing else; the DHT records which peer has which file.
  */
 public final class Cluster {
     /** Copies of the bus's subscriptions beside the first: so many machines may die at once. */
@@ -63,11 +63,11 @@ public final class Cluster {
     /**
      * What a member needs to join.
      *
-     * @param self told to the others, so that they know who is gone when it is
+     * @param self told to the others, so that they know which node is gone when it is
      * @param port first TCP port to try for Hazelcast
      * @param busPort TCP port of the event bus, 0 for any free one
      * @param members where the cluster already is; empty to found it
-     * @param secret checked when somebody joins, and source of the bus's TLS; null on loopback
+     * @param secret checked when a member joins, and source of the bus's TLS; null on loopback
      * @param publicHost where others reach both ports: the host, or a router that forwards them
      */
     public record Settings(
@@ -134,7 +134,7 @@ public final class Cluster {
         config.setProperty("hazelcast.connection.monitor.max.faults", "2");
         config.setProperty("hazelcast.heartbeat.interval.seconds", "1");
         config.setProperty("hazelcast.max.no.heartbeat.seconds", "15");
-        // who was frozen for longer and was let go is a cluster of its own then, which comes back soon
+        // A member that was frozen for longer forms a cluster of its own, which soon merges back.
         config.setProperty("hazelcast.merge.first.run.delay.seconds", "5");
         config.setProperty("hazelcast.merge.next.run.delay.seconds", "5");
         config.setProperty("hazelcast.max.join.seconds", "20");
@@ -143,7 +143,7 @@ public final class Cluster {
             config.setProperty("hazelcast.prefer.ipv4.stack", "false");
         }
         config.getJetConfig().setEnabled(false);
-        // nobody reads what it measures of itself every second
+        // Nothing reads the metrics that it would gather every second.
         config.getMetricsConfig().setEnabled(false);
         config.setProperty("hazelcast.slow.operation.detector.enabled", "false");
         config.getMemberAttributeConfig()
@@ -247,7 +247,7 @@ public final class Cluster {
         return vertx.close().onComplete(_ -> hazelcast.getLifecycleService().terminate());
     }
 
-    /** Checks the token of who joins. Hazelcast's internal API; its open-source edition has no other place for this. */
+    /** Checks the token of a joining member. Hazelcast's internal API; its open-source edition has no other place for this. */
     private static final class Gate extends DefaultNodeContext {
         private final Settings settings;
 

@@ -40,7 +40,7 @@ public final class CommandBus {
         streams = carrier;
     }
 
-    /** Sends an envelope to a node, by QUIC where the bus does not reach it; completes with the envelope that it answers. Fails if nobody answers in time. */
+    /** Sends an envelope to a node, by QUIC where the bus does not reach it; completes with the envelope that it answers. It fails if no answer comes in time. */
     public Future<String> request(NodeId to, String envelope, Duration timeout) {
         requireSmall(envelope);
         EnvelopeStreams carrier = streams;
@@ -79,7 +79,7 @@ public final class CommandBus {
         }
     }
 
-    /** Hands a request that came by QUIC to whoever answers this node's envelopes. The asker bounds the wait. */
+    /** Hands a request that came by QUIC to the handler of this node's envelopes. The asker bounds the wait. */
     Future<String> requestHere(NodeId self, String envelope) {
         var options = new DeliveryOptions()
                 .setLocalOnly(true)
@@ -111,7 +111,7 @@ public final class CommandBus {
 
     // --------------------------------------------------------------------------------------- within the process
 
-    /** Asks whoever answers at a local address; the answer takes as long as it takes. */
+    /** Asks the handler of a local address; the answer takes as long as it takes. */
     public <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {
         var options = new DeliveryOptions()
                 .setLocalOnly(true)

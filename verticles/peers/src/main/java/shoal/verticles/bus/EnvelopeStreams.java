@@ -152,7 +152,7 @@ public final class EnvelopeStreams extends VerticleBase {
                     || said.command() instanceof Command.ShardProgress;
             return isNews && said.to() == null && said.from().equals(peer.id().toHex());
         } catch (EnvelopeCodec.BadRequestException bad) {
-            return false; // Whoever answers requests names the mistake.
+            return false; // The handler of requests names the mistake.
         }
     }
 }

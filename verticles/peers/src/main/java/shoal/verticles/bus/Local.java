@@ -95,7 +95,7 @@ public sealed interface Local {
             this(hash, name, hints, new Part.Whole());
         }
 
-        /** Of which nobody has said a name: it gets the one that it has where it comes from. */
+        /** A file without a given name takes the one that it has at its source. */
         public static FetchFile unnamed(Hash256 hash, Part part, Path folder) {
             return new FetchFile(hash, hash.toShortHex(), List.of(), part, 0, folder);
         }
@@ -114,7 +114,7 @@ public sealed interface Local {
     sealed interface Part {
         record Whole() implements Part {}
 
-        /** All of it, with nobody waiting: the fetch pauses while another part of the file is asked for. */
+        /** All of it, in the background: the fetch pauses while another part of the file is asked for. */
         record Rest() implements Part {}
 
         /** No piece: the fetch ends when the file is begun in the store. */
@@ -129,7 +129,7 @@ public sealed interface Local {
         /** The header and some layers of a mixture without their routed experts. */
         record Trunk(LayerRange layers) implements Part {}
 
-        /** The trunk and a share of its experts, with nobody waiting: the fetch pauses while somebody waits for another part. */
+        /** The trunk and a share of its experts, in the background: the fetch pauses while a stage waits for another part. */
         record Experts(LayerRange layers, ExpertShare share) implements Part {}
     }
 
@@ -186,7 +186,7 @@ public sealed interface Local {
         }
     }
 
-    /** Somebody waits for these pieces: they are to be fetched before others, in their order. */
+    /** A computation waits for these pieces: they are to be fetched before others, in their order. */
     record FetchFirst(Hash256 piecesRoot, int firstPiece, int pieceCount) implements Local {}
 
     /** These pieces of a file are now in the store. */
@@ -208,7 +208,7 @@ public sealed interface Local {
 
     record UploadSent(long ticket) implements Local {}
 
-    /** Nobody of this name is sent to any more. */
+    /** Nothing is sent to this node any more. */
     record UploadLeft(String to) implements Local {}
 
     /** Asks the DHT for a key's providers. */
@@ -425,7 +425,7 @@ public sealed interface Local {
     /** A request has come while the swarm is not ready. */
     record NeedNodes() implements Local {}
 
-    /** Nobody listens any more. */
+    /** The client is gone. */
     record CancelGeneration(String id) implements Local {}
 
     /**

@@ -28,11 +28,11 @@ import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.WakeRequest;
 
 /**
- * One question to a coordinator, and to those that take over from it. Tokens depend on the request alone, so whoever takes over says the
+ * One question to a coordinator, and to those that take over from it. Tokens depend on the request alone, so the successor says the
  * same again; only what was not heard yet is passed on. One event loop.
  */
 final class Asking {
-    /** After so long without a word others are asked whether they have taken over; who has not says so. */
+    /** After so long without a word others are asked whether they have taken over; one that has not says so. */
     private static final Duration SILENCE = Duration.ofSeconds(2);
 
     private static final long LOOK_MILLIS = 500;
@@ -65,7 +65,7 @@ final class Asking {
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
     private Frame.Generate request;
 
-    /** A way to somebody who may go on. */
+    /** A connection to a coordinator that may continue the answer. */
     private interface Other {
         Future<PeerConnection> connect();
     }

@@ -22,7 +22,7 @@ public final class OwnerClient {
     private OwnerClient() {}
 
     /**
-     * Sends a node to rest, or back to work; blocks until its work is handed over, or the node says that nobody takes it.
+     * Sends a node to rest, or back to work; blocks until its work is handed over, or the node says that no other node takes it.
      *
      * @param identity the node's own, where its store is at hand
      * @throws PeerRefusedException if it does not answer, or takes this from its owner alone

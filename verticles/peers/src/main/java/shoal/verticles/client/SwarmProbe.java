@@ -39,7 +39,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /**
  * Looks at a swarm from outside, with a key of its own: asks the DHT machine by machine, and seeders for what they say that they have.
- * Believes signatures and hashes, nobody's word. Blocking.
+ * It trusts only signatures and hashes. Blocking.
  */
 public final class SwarmProbe implements AutoCloseable {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
@@ -61,7 +61,7 @@ public final class SwarmProbe implements AutoCloseable {
     }
 
     /**
-     * Who provides a key: asks those who are known first, then those whom they name, the nearest to the key first, until nobody nearer
+     * Finds the providers of a key. It asks the known peers, then the ones that they name, nearest first, until no nearer one
      * is left.
      *
      * @return contacts whose records have the right signature and are not expired
@@ -109,7 +109,7 @@ public final class SwarmProbe implements AutoCloseable {
     /**
      * Asks each coordinator of a cluster how layers would be placed now, as {@code shoal.codec.pipeline.PlanReport} tells it.
      *
-     * @param first one of the cluster's machines or several; each is asked who else there is
+     * @param first one of the cluster's machines or several; each is asked for further peers
      * @param sequences for how many at once, null for what each coordinator is set to
      * @return plans as JSON, one for each coordinator that works
      * @throws PeerRefusedException if no machine can be asked, or no coordinator tells a plan; with the reason

@@ -76,7 +76,7 @@ public final class IceServers {
                 "webrtc.turnSecretFile " + file + " must hold one line: the TURN server's shared secret.");
     }
 
-    /** @param holder names the one who gets them in the server's log, and for its quotas */
+    /** @param holder names their recipient in the server's log, and for its quotas */
     public List<Server> issue(String holder, Instant now) {
         String fixed = settings.turnUser();
         String username = fixed != null ? fixed : now.getEpochSecond() + settings.turnSeconds() + ":" + holder;

@@ -3,7 +3,7 @@ package shoal.verticles.config;
 import java.util.regex.Pattern;
 import tools.jackson.core.JacksonException;
 
-/** What is wrong with a text that should be JSON, in one line for who wrote it. */
+/** What is wrong with a text that should be JSON, in one line for its author. */
 public final class JsonFault {
     /** Jackson's own note on where something began, which speaks of its settings. */
     private static final Pattern SOURCE = Pattern.compile(" \\([^(]*\\[Source: .*?]\\)");

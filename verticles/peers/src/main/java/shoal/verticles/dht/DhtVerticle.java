@@ -206,7 +206,7 @@ public final class DhtVerticle extends VerticleBase {
         return done.future();
     }
 
-    /** Answered when the first round of telling is over; at once while there is nobody to tell. */
+    /** Answered when the first round of telling is over; at once while there is no peer to tell. */
     private Future<Integer> announce(Local.Announce wish) {
         driver.feed(new Dht.Announce(wish.key(), wish.payload()));
         if (dht.contactCount() == 0) {

@@ -1,4 +1,4 @@
-/** Drives Kademlia over QUIC: answers who provides a key, and announces this node. */
+/** Drives Kademlia over QUIC: finds the providers of a key, and announces this node. */
 @NullMarked
 package shoal.verticles.dht;
 

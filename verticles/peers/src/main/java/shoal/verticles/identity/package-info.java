@@ -1,4 +1,4 @@
-/** Who this process is: its key, its certificate, its signature, and the cluster's secret. Alone imports Bouncy Castle. */
+/** This process's identity: its key, its certificate, its signature, and the cluster's secret. Alone imports Bouncy Castle. */
 @NullMarked
 package shoal.verticles.identity;
 

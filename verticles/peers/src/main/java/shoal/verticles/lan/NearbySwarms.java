@@ -24,7 +24,7 @@ import shoal.codec.base.Endpoint;
 
 /**
  * Swarms in the local network, by multicast DNS (RFC 6762, 6763). An announcement holds the swarm's name, the beginning of its
- * owner's id, an address and a port. Anybody can announce anything, so a caller must check who answers at an address.
+ * owner's id, an address and a port. Any host can announce anything, so a caller must check which key answers at an address.
  */
 public final class NearbySwarms {
     public static final int MAX_PREFIX_BYTES = 32;

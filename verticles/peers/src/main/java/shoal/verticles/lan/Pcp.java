@@ -17,7 +17,7 @@ final class Pcp implements MappingProtocol {
     private final Gateway gateway;
     private final int port;
 
-    /** The router lets only who knows the nonce renew or remove the mapping. */
+    /** The router lets only a client with the nonce renew or remove the mapping. */
     private final byte[] nonce = new byte[12];
 
     Pcp(Gateway gateway, int port) {

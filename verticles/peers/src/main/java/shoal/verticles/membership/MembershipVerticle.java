@@ -140,7 +140,7 @@ public final class MembershipVerticle extends VerticleBase {
         }
     }
 
-    /** Anybody at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
+    /** Any process at the owner's address could refuse a hello. On a guest's connection the owner's key is proven before it answers. */
     private Future<Void> askWhetherRemoved() {
         return peers.connectAsGuest(
                         Frame.copy(InvitationCode.prefixOf(book.owner())),

@@ -194,7 +194,7 @@ public final class SwarmBook {
     /**
      * Takes up a peer's roster if it is newer. The owner unites it with its own if it has a history that the own one lacks.
      *
-     * @param from the peer's right; only those who coordinate tell the time
+     * @param from the peer's right; only coordinators tell the time
      * @throws MalformedException if the owner did not sign it
      */
     synchronized void consider(Frame.RosterNews news, Right from) throws IOException {

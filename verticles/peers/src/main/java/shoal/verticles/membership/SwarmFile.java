@@ -24,7 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * What a store remembers of its swarm, in {@code swarm.json}. It holds signed records and hashes of tickets, and nothing that lets
- * anybody in without the keys beside it.
+ * any machine in without the keys beside it.
  *
  * @param ledger empty but on the owner's machine
  */

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 
 /**
- * A UDP proxy that delays, loses and paces datagrams in both directions. Who sends to {@link #entrance} reaches the target, which
+ * A UDP proxy that delays, loses and paces datagrams in both directions. A datagram to {@link #entrance} reaches the target, which
  * sees one address of this machine for each sender. It owns one thread and its sockets until it is closed.
  */
 public final class UdpPath implements AutoCloseable {
@@ -81,7 +81,7 @@ public final class UdpPath implements AutoCloseable {
         volatile long busyBytes;
         volatile double used;
 
-        /** A datagram passes. @param queuedNanos how long it waits for those before it; less than 0 if nobody was there for so long */
+        /** A datagram passes. @param queuedNanos how long it waits for those before it; less than 0 if the path was idle for so long */
         void count(long queuedNanos, int size, long bytesPerSecond) {
             wasFull |= queuedNanos > FULL_NANOS;
             if (wasFull) {

@@ -8,17 +8,17 @@ import java.util.ArrayDeque;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Memory outside the heap, lent and counted: it goes back when everybody who retained it has released it. For any thread. What reads it
+ * Memory outside the heap, lent and counted: it goes back when each holder that retained it has released it. For any thread. What reads it
  * must have ended before.
  *
- * <p>What holds bulk is kept for the next who asks for as much. Netty's pool gives large memory back to the system whenever none of
+ * <p>What holds bulk is kept for the next caller that asks for as much. Netty's pool gives large memory back to the system whenever none of
  * it is in use, and new memory is zeroed: with frames that come and go at once every byte was written twice.
  */
 public final class Lease {
     /** Below this Netty's pool does what is needed. */
     private static final int LEAST_KEPT_BYTES = 32 * 1024;
 
-    /** Kept while nobody uses it, of all sizes together. */
+    /** This much unused memory is kept, of all sizes together. */
     private static final long MAX_IDLE_BYTES = 64L << 20;
 
     /** Beyond a power of two: a frame has a head beside its blocks, which is not to double its memory. */

@@ -2,7 +2,7 @@ package shoal.verticles.peer;
 
 import shoal.codec.wire.ErrorCode;
 
-/** A peer said no, or could not be reached or trusted. The message is one line: who, why, and what to do. */
+/** A peer said no, or could not be reached or trusted. The message is one line: which peer, why, and what to do. */
 public final class PeerRefusedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -57,7 +57,7 @@ public interface Peers {
     /** As {@link #connect(NodeId)}, with addresses to try. */
     Future<PeerConnection> connect(Contact contact);
 
-    /** Connects to whoever answers at the address, or to the peer that it {@link Endpoint#peer names}. */
+    /** Connects to any peer at the address, or to the peer that it {@link Endpoint#peer names}. */
     Future<PeerConnection> connect(Endpoint target);
 
     /**

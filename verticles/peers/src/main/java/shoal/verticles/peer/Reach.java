@@ -26,7 +26,7 @@ public final class Reach {
         return host.isLoopbackAddress() || host.isSiteLocalAddress() || host.isLinkLocalAddress() || uniqueLocal;
     }
 
-    /** A host name counts as public, since somebody chose it to be told. */
+    /** A host name counts as public, since a user chose to advertise it. */
     public static boolean isPublic(Endpoint address) {
         InetAddress literal = literal(address);
         if (literal == null) {

@@ -18,7 +18,7 @@ final class Datagram {
     /** A link's bytes, from a relay, of the process with the mark. */
     static final byte DELIVER = 3;
 
-    /** The relay knows nobody with the mark. */
+    /** The relay knows no peer with the mark. */
     static final byte UNKNOWN = 4;
 
     static final byte BIND = 5;

@@ -54,7 +54,7 @@ final class Dialler {
         beside = elsewhere;
     }
 
-    /** Connects to whoever answers at the address. Only a named relay is tried over TCP too. */
+    /** Connects to any peer at the address. Only a named relay is tried over TCP too. */
     Future<QuicPeer> dial(Endpoint target, boolean guest) {
         if (routing.relays().isNamed(target)) {
             return withEachSecret(

@@ -125,7 +125,7 @@ final class Greeting {
             }
             case Frame.Welcome welcome -> {
                 if (connected.future().isComplete()) { // A peer is admitted only once.
-                    throw new MalformedException("a welcome that nobody waits for");
+                    throw new MalformedException("a welcome without a hello");
                 }
                 var said = new QuicPeer.Said(
                         welcome.role(),

@@ -15,7 +15,7 @@ import shoal.codec.relay.Route;
  * bears its receiver's. On the endpoint's event loop.
  */
 final class Links {
-    /** Anybody can begin a link, so those whose hello is not done are bounded; the oldest gives way. */
+    /** Any host can begin a link, so those whose hello is not done are bounded; the oldest gives way. */
     private static final int MAX_UNPROVEN = 1024;
 
     /** A client pads its first packet to this size (RFC 9000, section 14.1). */
@@ -59,7 +59,7 @@ final class Links {
         }
     }
 
-    /** A relay knows nobody for the datagram that this one answers. */
+    /** A relay knows no recipient for the datagram that this one answers. */
     void unknown(ByteBuf datagram) {
         Link link = links.get(Datagram.link(datagram) ^ 1);
         if (link != null) {

@@ -59,7 +59,7 @@ public final class NativeQuic {
         return platforms;
     }
 
-    /** Lays the transport's libraries for this machine into a folder; who names it in {@code java.library.path} need not unpack them. */
+    /** Lays the transport's libraries for this machine into a folder; a JVM that names it in {@code java.library.path} need not unpack them. */
     public static void unpack(Path folder) throws IOException {
         String machine = PlatformDependent.normalizedArch();
         for (String name : List.of(

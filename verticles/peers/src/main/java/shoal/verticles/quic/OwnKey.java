@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.identity.Identity;
 
 /**
- * This process's one key, whoever asks. As PEM the same key would go through a key store with a password, which costs tens of
+ * This process's one key, for every handshake. As PEM the same key would go through a key store with a password, which costs tens of
  * thousands of hashes for nothing.
  */
 final class OwnKey extends X509ExtendedKeyManager {

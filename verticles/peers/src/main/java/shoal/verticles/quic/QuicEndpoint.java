@@ -66,8 +66,8 @@ import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.Registered;
 
 /**
- * This process's QUIC: takes connections, makes them, keeps one to each peer, and hands each stream to who registered for its
- * kind. Mutual TLS with self-signed certificates; who a peer is follows from its key. All state lives on one event loop;
+ * This process's QUIC: takes connections, makes them, keeps one to each peer, and hands each stream to the verticle that registered for its
+ * kind. Mutual TLS with self-signed certificates; a peer's identity follows from its key. All state lives on one event loop;
  * methods may be called from any thread, and futures complete on the caller's context.
  */
 public final class QuicEndpoint implements Peers {
@@ -87,7 +87,7 @@ public final class QuicEndpoint implements Peers {
     /** That others have made, whether their hello is done or not. */
     private static final int MAX_TAKEN = 1024;
 
-    /** Anybody who reaches the port can be a guest, so all guests together can claim no more than 64 MiB for frames. */
+    /** Any host that reaches the port can be a guest, so all guests together can claim no more than 64 MiB for frames. */
     private static final int MAX_GUEST_STREAMS = 8;
 
     private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
@@ -197,7 +197,7 @@ public final class QuicEndpoint implements Peers {
         return opened.future();
     }
 
-    /** Whoever does not acknowledge is gone: the transport gives the connection up when its time is over. */
+    /** A peer that does not acknowledge is gone: the transport gives the connection up when its time is over. */
     private void ping() {
         noticeSleep();
         pingNow();
@@ -290,7 +290,7 @@ public final class QuicEndpoint implements Peers {
                         : ". Choose another with --port, or 0 for any free one.");
     }
 
-    /** Who listens on loopback alone speaks with nobody else; all others keep to what any network carries. */
+    /** An endpoint on loopback alone speaks with no other machine; all others keep to what any network carries. */
     private int payloadBytes() {
         Endpoint bind = settings.bind();
         try {

@@ -67,7 +67,7 @@ final class Race {
             Endpoint target,
             @Nullable Link link) {}
 
-    /** @param idPrefix empty for whoever answers at the hints */
+    /** @param idPrefix empty for any peer at the hints */
     Race(Routing routing, byte[] idPrefix, BiFunction<QuicConnection, Endpoint, Future<QuicPeer>> greet) {
         this.routing = routing;
         this.dialler = routing.dialler();
@@ -203,7 +203,8 @@ final class Race {
             startPublicHintsIfUnknown();
             return Future.failedFuture(new PeerRefusedException(
                     ErrorCode.LOST,
-                    made.target() + " is " + (id == null ? "nobody" : id.toShortHex()) + ", not " + wanted() + "."));
+                    made.target() + " is " + (id == null ? "unidentified" : id.toShortHex()) + ", not " + wanted()
+                            + "."));
         } else {
             ready.add(made);
             if (!greets) {

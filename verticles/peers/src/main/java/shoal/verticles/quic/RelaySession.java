@@ -55,7 +55,7 @@ final class RelaySession implements RelayAccess {
     /** Completes when the relay has bound the ticket to this socket's address. */
     Future<RelaySession> register() {
         if (!peer.has(Feature.RELAY)) {
-            fail(ErrorCode.UNSUPPORTED, " relays for nobody. Name a rendezvous, or start it with relay.serve=true.");
+            fail(ErrorCode.UNSUPPORTED, " is no relay. Name a rendezvous, or start it with relay.serve=true.");
             return bound.future();
         }
         peer.open(StreamKind.RELAY).onFailure(bound::tryFail).onSuccess(stream -> {

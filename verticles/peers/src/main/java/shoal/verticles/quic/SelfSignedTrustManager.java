@@ -7,8 +7,8 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * Takes one certificate. Who the peer is follows from its key (its id is the key's hash), and that it has this key the handshake itself
- * proves (CertificateVerify, RFC 8446, section 4.4.3); that the key has signed the certificate too, which anybody can copy, would prove
+ * Takes one certificate. The peer's identity follows from its key (its id is the key's hash), and that it has this key the handshake itself
+ * proves (CertificateVerify, RFC 8446, section 4.4.3); that the key has signed the certificate too, which any peer can copy, would prove
  * nothing more, and takes a JVM that has just started longer than all else of the handshake. Whether the peer is to be trusted is
  * decided by the cluster's secret and by the hashes of what it sends. Dates are not checked: the peer chose them itself, and a machine
  * without a battery starts in 1970.

@@ -51,7 +51,7 @@ final class Sleepers {
     private final Waking waking = new Waking();
     private final MachineDriver<Waking.Input, Waking.Effect> driver;
 
-    /** Null until the swarm was ready here, so that a coordinator which only stands by wakes nobody. */
+    /** Null until the swarm was ready here, so that a coordinator which only stands by wakes no node. */
     private @Nullable Set<NodeId> computed;
 
     private String ownReason = "";

@@ -202,7 +202,7 @@ class RelayTest {
         QuicEndpoint stranger = homes.node();
         stranger.useRelays(List.of(closed.bound(), open.bound(), plain.bound(), stranger.bound()));
         refused(ErrorCode.NOT_ALLOWED, "relay.open", stranger.awaitRelay(closed.bound()));
-        refused(ErrorCode.UNSUPPORTED, "relays for nobody", stranger.awaitRelay(plain.bound()));
+        refused(ErrorCode.UNSUPPORTED, "is no relay", stranger.awaitRelay(plain.bound()));
         assertEquals(
                 new Registered(open.bound(), open.nodeId(), stranger.bound(), false),
                 await(stranger.awaitRelay(open.bound())));

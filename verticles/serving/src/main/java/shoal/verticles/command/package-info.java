@@ -1,4 +1,4 @@
-/** Answers the envelopes that every role has, and hands the others to who carries them out. */
+/** Answers the envelopes that every role has, and hands the others to their handlers. */
 @NullMarked
 package shoal.verticles.command;
 

@@ -13,7 +13,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.TokenLogprob;
 
 /**
- * One token through every stage of a pipeline, before anybody depends on it. An embedding model reads it as a text of one token, and
+ * One token through every stage of a pipeline, before a request depends on it. An embedding model reads it as a text of one token, and
  * what its last stage samples from the vector is ignored.
  */
 final class Canary {

@@ -39,7 +39,7 @@ final class Commands {
     }
 
     /**
-     * Completes with the result; fails with the node's own error, or with who did not answer: at once where the node is known to be
+     * Completes with the result; fails with the node's own error, or with the node that did not answer: at once where the node is known to be
      * gone, else when the time is up.
      */
     <T extends Result> Future<T> ask(NodeId node, Command command, Class<T> result, Duration timeout) {
@@ -68,7 +68,7 @@ final class Commands {
         });
     }
 
-    /** Who waits for an answer of a node that is gone waits no longer. */
+    /** Fails the requests that wait for a node that is gone. */
     void lost(NodeId node) {
         Set<Promise<?>> waiting = pending.remove(node);
         if (waiting != null) {

@@ -16,7 +16,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 
-/** Drives the {@link EmbeddingQueue} of a served model, and answers those who wait for it. One event loop. */
+/** Drives the {@link EmbeddingQueue} of a served model, and answers the requests that wait for it. One event loop. */
 final class Embeddings {
     private final MachineDriver<Input, Effect> driver;
     private final Consumer<Frame> firstStage;

@@ -250,7 +250,7 @@ final class Generations implements Served.Wires {
     }
 
     /**
-     * Starts a generation; returns its session. Through a pipeline that is not in use yet it is a trial, with nobody beside it.
+     * Starts a generation; returns its session. Through a pipeline that is not in use yet it is a trial, with no other generation beside it.
      *
      * @param recoveries how often other machines may take over
      * @param user generations of one user share what others leave

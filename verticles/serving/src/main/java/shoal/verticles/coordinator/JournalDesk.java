@@ -39,14 +39,14 @@ final class JournalDesk {
 
     private record Waiting(long frames, Runnable tell) {}
 
-    /** @param giveUp told of answers that must end, since who follows would go on with them differently */
+    /** @param giveUp told of answers that must end, since a standby would continue them differently */
     JournalDesk(Vertx vertx, Journal journal, Consumer<String> giveUp) {
         this.vertx = vertx;
         this.journal = journal;
         this.giveUp = giveUp;
     }
 
-    /** Somebody who may wants to know from now on. */
+    /** An authorised standby follows the journal from now on. */
     void follow(FrameStream stream, int term) {
         NodeId follower = stream.peer().id();
         leave(follower);
@@ -102,7 +102,7 @@ final class JournalDesk {
         }
     }
 
-    /** Runs it once all that was written is known to all who follow, in the order in which it was asked for. */
+    /** Runs it once all that was written is known to all followers, in the order in which it was asked for. */
     void whenHeard(Runnable tell) {
         long frames = journal.written();
         if (waiting.isEmpty() && journal.heard() >= frames) {
@@ -122,7 +122,7 @@ final class JournalDesk {
         }
     }
 
-    /** Whoever has not heard of a frame when the time is up does not follow any more. */
+    /** A follower that has not acknowledged a frame in time is dropped. */
     private void look(long frames) {
         vertx.setTimer(PATIENCE_MILLIS, _ -> {
             for (NodeId late : journal.behind(frames)) {
@@ -146,7 +146,7 @@ final class JournalDesk {
         tell();
     }
 
-    /** This coordinator works no more; who waits to be told is told, and nobody follows. */
+    /** This coordinator steps down: it runs the waiting actions, and drops its followers. */
     void close() {
         Map.copyOf(followers).forEach((follower, stream) -> {
             followers.remove(follower);

@@ -91,7 +91,7 @@ final class Members {
         }
     }
 
-    /** Asks the DHT who is in the cluster, and those who are new what they can do. */
+    /** Asks the DHT for the cluster's nodes, and the new ones for their capabilities. */
     private Future<Void> look() {
         var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
         return bus.ask(Addresses.FIND_PROVIDERS, key)
@@ -141,7 +141,7 @@ final class Members {
         return done.future();
     }
 
-    /** Asks all again what they hold; who does not answer is left out. */
+    /** Asks all again what they hold; a node that does not answer is left out. */
     Future<Void> refresh() {
         var answers = new ArrayList<Future<?>>();
         for (NodeId id : List.copyOf(known.keySet())) {
@@ -178,7 +178,7 @@ final class Members {
         return Set.copyOf(known.keySet());
     }
 
-    /** Who takes work now. */
+    /** Returns the nodes that take work now. */
     Collection<Result.Capabilities> working() {
         return known.values().stream().filter(node -> isWorking(node.node())).toList();
     }

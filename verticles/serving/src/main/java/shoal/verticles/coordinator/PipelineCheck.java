@@ -166,7 +166,7 @@ final class PipelineCheck {
         if (found != null) {
             return Future.succeededFuture(new Outcome.Spoiled(found.what(), nodes(found.before(), found.after())));
         }
-        // Only now, with every stage bound by its signature, is it drawn who is audited.
+        // Only now, with every stage bound by its signature, is the audited stage drawn.
         var auditable = new ArrayList<StageAudit>();
         var differing = new TreeMap<Integer, SignedClaim>();
         var running = new ArrayList<Future<?>>();

@@ -96,7 +96,7 @@ final class Placing {
             PlacementPlanner.Question question,
             PlacementPlan plan,
             MixturePlanner.@Nullable Choice mixture) {
-        /** For each of the model's shards who computes it. */
+        /** Returns the node that computes each of the model's shards. */
         List<NodeId> computing() {
             return placement.nodesByShard().stream().map(List::getFirst).toList();
         }
@@ -200,7 +200,7 @@ final class Placing {
             boolean keep,
             boolean explain,
             @Nullable NodeId trunk) {
-        // After a loss the same cut comes first: nobody opens layers anew for it.
+        // After a loss the same cut comes first: no node reloads layers for it.
         List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
                 ? List.of(model.shardParts(), model.finestParts())
                 : List.of(model.finestParts());

@@ -21,7 +21,7 @@ import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 
-/** Has every stage note what goes through it while some tokens are generated, for who wants to see that they all took part. */
+/** Has every stage note what goes through it while some tokens are generated, so that a client can see that they all took part. */
 final class Proving {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration GENERATION = Duration.ofSeconds(60);

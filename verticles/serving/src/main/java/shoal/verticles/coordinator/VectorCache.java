@@ -23,7 +23,7 @@ final class VectorCache {
         private final long bytes;
         private int holders;
 
-        /** Completes when the picture is decoded; null before anybody has begun with it. */
+        /** Completes when the picture is decoded; null before decoding has begun. */
         @Nullable Future<Void> decoded;
 
         final Promise<float[]> vectors = Promise.promise();

@@ -43,7 +43,7 @@ final class Watch {
     private final Map<NodeId, Watched> watched = new HashMap<>();
     private Set<NodeId> serving = Set.of();
 
-    /** Who hears of changes. */
+    /** Receives the changes. */
     interface Listener {
         /** @param why to be read behind the node's name */
         void lost(NodeId node, String why);
@@ -59,7 +59,7 @@ final class Watch {
 
     /**
      * @param epoch the newest that was given out here
-     * @param close how closely those are watched who serve
+     * @param close how closely the serving nodes are watched
      */
     Watch(Vertx vertx, Peers endpoint, Supplier<Epoch> epoch, Liveness.Bounds close, Listener listener) {
         this.vertx = vertx;
@@ -113,7 +113,7 @@ final class Watch {
     }
 
     /**
-     * Somebody else says that the process is gone. The bus says so, long after, also of one that was frozen and is there again: while
+     * Another source reports that the process is gone. The bus says so, long after, also of one that was frozen and is there again: while
      * the trip-wire holds, its process lives, and beats tell whether it answers.
      */
     void ended(NodeId node) {
@@ -241,7 +241,7 @@ final class Watch {
             }
         }
 
-        /** Makes the trip-wire. One that broke and is refused now means that nobody listens there any more. */
+        /** Makes the trip-wire. One that broke and is refused now means that nothing listens there any more. */
         private void lay(FrameStream over, int port) {
             String host = over.peer().machineHost();
             if (host == null || port == 0 || wiring || wire != null || port == unreachablePort) {

@@ -251,7 +251,7 @@ public final class HolderSource implements ExpertSource {
     private IOException nobodyHas(ExpertId id) {
         HolderTable.Wanted wanted = wanted(id, false);
         return new IOException(
-                "nobody has " + id + ": " + table.lastHolder(wanted.index(), wanted.allowed(), System.nanoTime())
+                "no holder has " + id + ": " + table.lastHolder(wanted.index(), wanted.allowed(), System.nanoTime())
                         + ". Start a node that holds it (--hold-experts " + id.expert()
                         + "), or a rendezvous that seeds the model.");
     }

@@ -44,7 +44,7 @@ public final class GuardVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
-    /** Those who watch, and the number of the last beat of each. */
+    /** The watching coordinators, and the number of the last beat of each. */
     private final Map<FrameStream, Integer> watchers = new HashMap<>();
 
     private final Set<NetSocket> wires = new HashSet<>();
@@ -83,7 +83,8 @@ public final class GuardVerticle extends VerticleBase {
                 .listen()
                 .onSuccess(server -> wirePort = server.actualPort())
                 .otherwise(failure -> {
-                    LOG.warn("no trip-wire for others, who will notice a death here later: {}", failure.getMessage());
+                    LOG.warn(
+                            "no trip-wire, so other machines will notice a crash here later: {}", failure.getMessage());
                     return null;
                 });
     }
@@ -122,7 +123,7 @@ public final class GuardVerticle extends VerticleBase {
         stream.onClose(() -> {
             watchers.remove(stream);
             if (watchers.isEmpty()) {
-                done(true); // whoever gave work is gone itself
+                done(true); // The coordinator that gave the work is gone.
             }
         });
     }
@@ -138,7 +139,7 @@ public final class GuardVerticle extends VerticleBase {
 
     // ------------------------------------------------------------------------------------------- handing over
 
-    /** @return whether it was handed over in time, or nobody gave any */
+    /** @return whether it was handed over in time, or there was none */
     private Future<Boolean> handOver(Availability next) {
         availability = next;
         done(false);
@@ -151,14 +152,14 @@ public final class GuardVerticle extends VerticleBase {
         long timer = vertx.setTimer(profile.cluster().drainSeconds() * 1000L, _ -> {
             if (promise.tryComplete(false)) {
                 LOG.warn(
-                        "nobody took this node's work over within {} s",
+                        "no other node took this node's work over within {} s",
                         profile.cluster().drainSeconds());
             }
         });
         return promise.future().onComplete(_ -> vertx.cancelTimer(timer));
     }
 
-    /** Who stands behind an older epoch than another coordinator does gives no work any more. */
+    /** A coordinator with an older epoch than another one may give no more work. */
     private void relieved(Epoch epoch) {
         if (epoch.compareTo(newest) >= 0) {
             newest = epoch;

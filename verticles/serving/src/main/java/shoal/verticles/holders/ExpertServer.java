@@ -52,7 +52,7 @@ final class ExpertServer implements AutoCloseable {
     private final Map<Hash256, ServedFile> files = new HashMap<>();
     private final Map<FrameStream, ServedFile> following = new HashMap<>();
 
-    /** For each peer, so that one that does not read holds up nobody else. */
+    /** For each peer, so that one that does not read holds up no other. */
     private final Map<NodeId, Long> sendingBytes = new HashMap<>();
 
     private final AtomicLong computingBytes = new AtomicLong();

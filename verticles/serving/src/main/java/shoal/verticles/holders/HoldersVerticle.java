@@ -115,7 +115,7 @@ public final class HoldersVerticle extends VerticleBase {
         }
     }
 
-    /** Connects to those who have pieces of the file; each new connection is followed. */
+    /** Connects to the peers that have pieces of the file; each new connection is followed. */
     private void search(Hash256 root) {
         endpoint.connected().onSuccess(peers -> peers.forEach(this::follow));
         bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(root))

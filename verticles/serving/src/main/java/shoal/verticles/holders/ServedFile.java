@@ -24,7 +24,7 @@ import shoal.verticles.peer.Lease;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
-/** What this process has of one file's experts, and who follows that. */
+/** What this process has of one file's experts, and the peers that follow that. */
 final class ServedFile {
     final Hash256 root;
 

@@ -149,7 +149,7 @@ final class ShareKeeper {
         }
         for (HeldStage stage : stages()) {
             if (holder == null || stage != holder.held()) {
-                // Nobody else may learn which experts a private layer uses, so all of them come.
+                // No other machine may learn which experts a private layer uses, so all of them come.
                 (order == null ? List.<Integer>of() : order.privateLayers())
                         .stream()
                                 .filter(stage.layers()::contains)

@@ -14,7 +14,7 @@ import java.util.concurrent.locks.LockSupport;
  * thread of its own instead of Vert.x's workers: theirs pass each task through two queues.
  */
 final class ComputeThread implements AutoCloseable {
-    /** Its processor time is lost to nobody as long as each computing thread has a core of its own. */
+    /** Its processor time costs nothing as long as each computing thread has a core of its own. */
     private static final long LOOKOUT_NANOS = 50_000;
 
     private static final int LOOKS_AT_CLOCK = 32;

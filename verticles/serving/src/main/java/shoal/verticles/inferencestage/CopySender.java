@@ -132,7 +132,7 @@ final class CopySender {
                 });
     }
 
-    /** Nobody needs these sessions any more. */
+    /** These sessions have ended. */
     void release(long pipeline, int beforeMicroBatch, List<Long> sessions) {
         FrameStream open = stream;
         if (open != null && !sessions.isEmpty()) {
@@ -140,7 +140,7 @@ final class CopySender {
         }
     }
 
-    /** Nobody stands by any more. */
+    /** The stage has no replica any more. */
     void end() {
         target = null;
         FrameStream open = stream;

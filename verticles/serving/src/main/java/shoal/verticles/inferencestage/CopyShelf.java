@@ -234,7 +234,7 @@ final class CopyShelf implements AutoCloseable {
         }
     }
 
-    /** Nobody needs these sessions any more. */
+    /** These sessions have ended. */
     void release(Frame.Release release) {
         for (Key key : List.copyOf(copies.keySet())) {
             if (key.pipeline() == release.pipeline() && release.sessions().contains(key.session())) {

@@ -49,7 +49,7 @@ final class IdleSlices {
         nextNanos = System.nanoTime();
     }
 
-    /** Somebody waits for the computing thread. */
+    /** Work waits for the computing thread. */
     void workBegins() {
         working++;
     }

@@ -48,7 +48,7 @@ import shoal.verticles.experts.NodeExperts;
 public final class StageHost implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StageHost.class);
 
-    /** Short: somebody may come who waits for a stage. */
+    /** It is short, because a request may come that waits for a stage. */
     private static final long SETTLING_NANOS = 50_000_000;
 
     private final Kernels kernels;
@@ -70,7 +70,7 @@ public final class StageHost implements AutoCloseable {
     /** Of the memory, what weights and caches may fill; others live on a machine that was not told how much to give. */
     private final long fillBytes;
 
-    /** Replaced, never changed: it is read on event loops, which must not wait for who opens a stage. */
+    /** Replaced, never changed: it is read on event loops, which must not wait for a thread that opens a stage. */
     private volatile List<Open> open = List.of();
 
     /** Stages of which the first layers are here. Replaced, never changed. */
@@ -309,7 +309,7 @@ public final class StageHost implements AutoCloseable {
         return open(wish, null);
     }
 
-    /** @param early who computes with its first layers while later ones come; null for nobody */
+    /** @param early the user of its first layers while later ones arrive; null for none */
     Local.LoadedShard open(Local.OpenStage wish, @Nullable Arriving early) throws IOException {
         Local.LoadedShard known = known(wish);
         if (known != null) {
@@ -368,7 +368,7 @@ public final class StageHost implements AutoCloseable {
             });
             Local.LoadedShard known = add(coming);
             if (known != coming.shard()) {
-                dismiss(coming, early, "somebody else has opened them");
+                dismiss(coming, early, "another load has opened them");
                 close(coming.held(), coming.file());
             }
             return known;
@@ -482,7 +482,7 @@ public final class StageHost implements AutoCloseable {
         reservedBytes -= bytes;
     }
 
-    /** It is open from now on, unless somebody else has opened the same meanwhile: then it is that. */
+    /** It is open from now on, unless another load has opened the same meanwhile: then it is that. */
     private synchronized Local.LoadedShard add(Open whole) {
         if (closed) {
             throw new IllegalStateException("the process stops");

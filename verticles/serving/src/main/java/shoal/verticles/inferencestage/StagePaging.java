@@ -139,7 +139,7 @@ final class StagePaging {
             places.put(slice.session(), new Place(last.position(), Integer.MAX_VALUE));
             return false;
         }
-        return slice.session() != 0; // The token that tries a pipeline has nobody beside it.
+        return slice.session() != 0; // The token that tries a pipeline is alone in its batch.
     }
 
     private synchronized SetAside setAside(List<Slice> late, int layer, int[] experts) {

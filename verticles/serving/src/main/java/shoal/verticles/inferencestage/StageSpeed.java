@@ -8,7 +8,7 @@ import shoal.bridge.model.Stage;
 
 /** How fast a stage computes one token, tried out on the stage itself; which also warms up its code and its weights. */
 final class StageSpeed {
-    /** Short: somebody may come who waits for the stage. */
+    /** It is short, because a request may come that waits for the stage. */
     private static final long BUDGET_NANOS = 15_000_000;
 
     private static final int MAX_TOKENS = 8;

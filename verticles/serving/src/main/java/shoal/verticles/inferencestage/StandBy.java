@@ -25,7 +25,7 @@ import shoal.verticles.peer.Peers;
 
 /**
  * Makes a spare ready to take over at once: runs throw-away tokens through its layers, so that their weights are in memory and the
- * code is compiled, and opens connections to those who would be next to it. Between two tokens, whatever else the node computes goes
+ * code is compiled, and opens connections to its future neighbours. Between two tokens, whatever else the node computes goes
  * first.
  */
 final class StandBy {

@@ -6,7 +6,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 
-/** The latest term under which anybody has given work for each model, and who that was: what is older is refused. One event loop. */
+/** The latest term under which work was given for each model, and its coordinator: what is older is refused. One event loop. */
 final class Terms {
     private static final int MAX_MODELS = 1024;
 

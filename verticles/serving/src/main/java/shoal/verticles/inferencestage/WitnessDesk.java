@@ -54,7 +54,8 @@ record WitnessDesk(Peers endpoint, Profile profile, StageHost host, ComputeThrea
         if (!stage.waiting().isEmpty()) {
             throw new CommandException("its layers are still coming"); // Outputs lag behind inputs meanwhile.
         }
-        // The file is named by this node and not by the task, so that nobody can have it sign for other weights.
+        // The file is named by this node and not by the task, so that no coordinator can have it sign for other
+        // weights.
         Hash256 file = host.loaded().stream()
                 .filter(shard -> host.find(shard.piecesRoot(), shard.layers()) == stage.stage())
                 .map(Local.LoadedShard::piecesRoot)

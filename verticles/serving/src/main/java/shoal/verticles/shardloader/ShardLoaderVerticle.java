@@ -132,7 +132,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 () -> store.find(shard.piecesRoot()).map(StoredFile::path).orElse(shard.path()), false);
     }
 
-    /** The first word and the last are told at once, the others once a second: others show them, nobody decides by them. */
+    /** The first word and the last are told at once, the others once a second: they are only displayed. */
     private void progress(Local.FetchProgress news) {
         coming.values().stream()
                 .filter(shard -> Objects.equals(news.piecesRoot(), shard.root()))
@@ -151,7 +151,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
     }
 
-    /** A stage can be given work from its first layer on: who waits for it is told at once. */
+    /** A stage can be given work from its first layer on: the coordinator is told at once. */
     private void tellUsable(int shardId) {
         ComingShard shard = coming.get(shardId);
         Integer layers = shard == null ? null : shard.layersReady();
@@ -422,7 +422,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .compose(opened -> readyOf(command, file, opened));
     }
 
-    /** Its layers are open, and all of the file is here: everybody is told. */
+    /** Its layers are open, and all of the file is here: this is broadcast. */
     private Future<Result.ShardReady> readyOf(Command.LoadShard command, StoredFile file, Local.StageOpened opened) {
         return vertx.executeBlocking(() -> readHeader(command, file.path(), file::holds, file.piecesRoot()))
                 .map(header -> {

@@ -1,4 +1,4 @@
-/** Carries out LOAD_SHARD: finds the shard, has it fetched, has its layers opened, and tells everybody. */
+/** Carries out LOAD_SHARD: finds the shard, has it fetched, has its layers opened, and broadcasts the result. */
 @NullMarked
 package shoal.verticles.shardloader;
 

@@ -78,12 +78,12 @@ final class LinkOpening {
             } else {
                 long timer = vertx.setTimer(stallSeconds * 1000L, _ -> {
                     if (swarm.link().info() == null) {
-                        opened.tryFail(
-                                link + ": nobody who was asked within " + stallSeconds + " s gave its metadata. Asked: "
-                                        + Optional.of(swarm.describe())
-                                                .filter(asked -> !asked.isEmpty())
-                                                .orElse("nobody is known")
-                                        + ". Start a seeder, or name one.");
+                        opened.tryFail(link + ": no peer that was asked within " + stallSeconds
+                                + " s gave its metadata. Asked: "
+                                + Optional.of(swarm.describe())
+                                        .filter(asked -> !asked.isEmpty())
+                                        .orElse("no source is known")
+                                + ". Start a seeder, or name one.");
                     }
                 });
                 opened.future().onComplete(_ -> vertx.cancelTimer(timer));

@@ -9,12 +9,12 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The events of one streamed answer, numbered from 0, and those
- * who hear them: whoever lost the connection asks for what came after the last one that it has. One event loop.
+ * that follow them: a client that lost its connection asks for what came after the last one that it has. One event loop.
  */
 final class EventLog {
     private final Framing framing;
     private final List<String> events = new ArrayList<>();
-    /** Who hears, and the number of the next event that each lacks. */
+    /** The listeners, and the number of the next event that each lacks. */
     private final Map<HttpServerResponse, Integer> hearers = new HashMap<>();
 
     private boolean over;

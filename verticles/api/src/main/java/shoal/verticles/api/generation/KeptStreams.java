@@ -12,7 +12,7 @@ import shoal.verticles.api.http.ApiException;
  * event loop.
  */
 final class KeptStreams {
-    /** How long an answer goes on that nobody hears, and how long one that is over is kept. */
+    /** How long an answer goes on without a client, and how long one that is over is kept. */
     static final long KEEP_MILLIS = 60_000;
 
     /** Answers that are over; the oldest goes first. */
@@ -36,7 +36,7 @@ final class KeptStreams {
         this.vertx = vertx;
     }
 
-    /** @param cancel ends the answer when nobody came back to it in time */
+    /** @param cancel ends the answer when no client has resumed it in time */
     void keep(String id, EventLog log, Runnable cancel) {
         streams.put(id, new Kept(log, cancel));
     }
@@ -70,7 +70,7 @@ final class KeptStreams {
         }
     }
 
-    /** A connection of an answer is gone; somebody may come back to it. */
+    /** A connection of an answer is gone; a client may resume it. */
     void left(String id, HttpServerResponse response) {
         Kept kept = streams.get(id);
         if (kept == null) {
@@ -80,7 +80,7 @@ final class KeptStreams {
         nobodyHears(id);
     }
 
-    /** An answer that nobody hears ends after a while. */
+    /** An answer without a client ends after a while. */
     void nobodyHears(String id) {
         Kept kept = streams.get(id);
         if (kept == null) {
@@ -101,7 +101,7 @@ final class KeptStreams {
         Kept kept = streams.get(id);
         if (kept == null) {
             throw ApiException.notFound("there is no stream '" + id
-                    + "' to go on with: it was not asked for with stream_options.resumable, or nobody heard it for "
+                    + "' to go on with: it was not asked for with stream_options.resumable, or it had no client for "
                     + KEEP_MILLIS / 1000 + " s");
         }
         long last = last(request.request().getHeader("Last-Event-ID"));

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Profile;
 
-/** Decides who may ask: by the Host header, by a web page's origin, and by the key. */
+/** Decides which requests are allowed: by the Host header, by a web page's origin, and by the key. */
 public final class Access {
     /** The scheme is case-insensitive (RFC 9110, section 11.1). */
     private static final Pattern BEARER = Pattern.compile("(?i)bearer ++(.*)");
@@ -24,7 +24,7 @@ public final class Access {
     private final Set<String> origins;
     private final byte @Nullable [] key;
 
-    /** @param key null if anybody who reaches the port may ask */
+    /** @param key null if any client may ask */
     public Access(Profile.Api settings, @Nullable String key) {
         loopback = settings.isLoopback();
         origins = settings.allowedOrigins();

@@ -9,7 +9,7 @@ import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What text and chat completions share: the envelope, the usage, and {@code shoal}, which tells who computed the answer. */
+/** What text and chat completions share: the envelope, the usage, and {@code shoal}, which tells which nodes computed the answer. */
 abstract class CompletionAnswer implements Answer {
     record Options(boolean usageInStream, boolean logProbabilities, int samplesPerPrompt) {}
 

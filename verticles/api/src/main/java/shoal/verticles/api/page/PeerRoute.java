@@ -55,7 +55,7 @@ public final class PeerRoute {
                 .toList();
     }
 
-    /** An entry that is no magnet link names a file, and whoever opens it tells what is wrong with it. */
+    /** An entry that is no magnet link names a file, and the code that opens it tells what is wrong with it. */
     private static Stream<TorrentLink> magnet(String entry) {
         try {
             return Stream.of(TorrentLink.parseMagnet(entry));

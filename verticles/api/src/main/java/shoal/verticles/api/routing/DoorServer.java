@@ -169,7 +169,7 @@ public final class DoorServer {
                     .onSuccess(this::answer);
         }
 
-        /** The fair queue counts a member as one user, whoever it says has asked. */
+        /** The fair queue counts a member as one user, whichever client it names. */
         private String user(Frame.DoorAsk ask) {
             PeerConnection peer = stream.peer();
             return peer.isCoordinatorOf(profile.cluster().name())

@@ -136,7 +136,7 @@ public final class Doors {
                 .orElse(null));
     }
 
-    /** Nobody waits for a coordinator that was silent before; it is asked on the side, and counts again once it answers. */
+    /** No request waits for a coordinator that was silent before; it is asked on the side, and counts again once it answers. */
     private Future<List<Served>> look() {
         return others().compose(coordinators -> {
             long now = System.nanoTime();

@@ -287,7 +287,7 @@ class SwarmCommandsTest {
             assertEquals(other.length, bytes(fetched, "peers"));
             assertArrayEquals(other, Files.readAllBytes(directory.resolve("a/model.gguf")));
             refused(
-                    "nobody who was asked",
+                    "no peer that was asked",
                     "fetch",
                     metainfo.infoHash().toHex(),
                     "--from",
@@ -467,7 +467,7 @@ class SwarmCommandsTest {
         assertArrayEquals(bytes, Files.readAllBytes(directory.resolve("c/model.gguf")));
 
         String out = directory.resolve("b").toString();
-        refused("Nobody is known who could be asked", "fetch", link, "--look-in", there.toString(), "--out", out);
+        refused("No source is known", "fetch", link, "--look-in", there.toString(), "--out", out);
         String missing = directory.resolve("missing").toString();
         refused("'" + missing + "' is no directory", "fetch", link, "--look-in", missing, "--out", out);
         String blob = there.resolve("blob").toString();
