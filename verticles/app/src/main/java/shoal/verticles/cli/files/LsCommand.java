@@ -3,6 +3,7 @@ package shoal.verticles.cli.files;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -100,7 +101,9 @@ public final class LsCommand implements Callable<Integer> {
                 own,
                 catalog.root(),
                 catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
-        for (Path below : catalog.storesBelow()) {
+        var stores = new ArrayList<>(catalog.storesBelow());
+        stores.addAll(new StoredModels(catalog.root()).swarmStores());
+        for (Path below : stores) {
             System.out.println("another store lies below: shoal ls --store " + below);
         }
         if (withOthers) {

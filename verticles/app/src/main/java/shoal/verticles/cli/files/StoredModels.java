@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.store.StoreCatalog;
@@ -31,13 +32,18 @@ record StoredModels(Path root) {
     /** Also what the nodes of {@code up} and {@code join} hold. */
     List<StoreCatalog.Item> itemsWithSwarms() throws IOException {
         var items = new ArrayList<>(items());
-        for (String swarm : List.of("up", "join")) {
-            Path node = root.resolve(swarm).resolve("node");
-            if (Files.isDirectory(node)) {
-                items.addAll(catalog(node).items());
-            }
+        for (Path node : swarmStores()) {
+            items.addAll(catalog(node).items());
         }
         return items;
+    }
+
+    /** Returns the stores of the nodes that {@code up} and {@code join} run. */
+    List<Path> swarmStores() {
+        return Stream.of("up", "join")
+                .map(swarm -> root.resolve(swarm).resolve("node"))
+                .filter(Files::isDirectory)
+                .toList();
     }
 
     /** The store to download into: the default one, or one below it while a node has that open. */

@@ -59,9 +59,15 @@ final class SwarmStoreOption {
         }
         return found.stream()
                 .min(Comparator.comparing(each -> !each.running()))
-                .orElseThrow(() -> new IOException("there is no swarm in "
-                        + (named == null ? stores.getFirst().toAbsolutePath().getParent() : named.toAbsolutePath())
-                        + ". Run this where shoal up or shoal join runs, or name its --store DIR."));
+                .orElseThrow(
+                        () -> new IOException(
+                                "there is no swarm in "
+                                        + (named == null
+                                                ? stores.getFirst()
+                                                        .toAbsolutePath()
+                                                        .getParent()
+                                                : named.toAbsolutePath())
+                                        + ". Run this where shoal up or shoal join runs, or name its --store DIR, such as ~/.shoal/up."));
     }
 
     Found find() throws IOException {

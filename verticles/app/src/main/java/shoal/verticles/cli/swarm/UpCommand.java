@@ -94,7 +94,7 @@ public final class UpCommand implements Callable<Integer> {
                 names.isEmpty() ? models.again(earlier == null ? List.of() : earlier.models()) : models.named(names)) {
             MachineSettings settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet();
-            MachineOptions.endOnSignal(() -> {});
+            MachineOptions.endOnSignal(() -> System.err.println("\nThe swarm is kept: shoal up starts it again."));
             Charter charter = charter(settings, seeds, named, earlier);
             SwarmBook book = before.isPresent()
                     ? SwarmBook.open(settings.store()).orElseThrow()

@@ -659,10 +659,12 @@ class SwarmCommandsTest {
                 == 0);
         assertTrue(Files.exists(file), "what lies elsewhere is only forgotten");
         refused("is no directory", "ls", "--store", directory.resolve("none").toString());
+        Path joined = Files.createDirectories(directory.resolve("join/node"));
         out.reset();
         assertEquals(0, Main.run(new String[] {"ls", "--store", directory.toString()}));
         String said = out.toString(StandardCharsets.UTF_8);
-        assertTrue(said.endsWith("shoal ls --store " + root.toRealPath() + System.lineSeparator()), said);
+        assertTrue(said.contains("shoal ls --store " + joined), said);
+        assertTrue(said.contains("shoal ls --store " + root.toRealPath() + System.lineSeparator()), said);
     }
 
     @Test
