@@ -48,6 +48,9 @@ abstract sealed class LocalBackend implements Backend permits LocalChat, LocalEm
             return backend;
         } catch (IOException | MalformedException unusable) {
             String why = String.valueOf(unusable.getMessage());
+            if (path.startsWith("hf.co")) {
+                why += ". For a model on the hub, write a file first: shoal convert " + path + " model.gguf";
+            }
             boolean isNamed = why.contains(String.valueOf(path.getFileName()));
             throw new ShoalException(Reason.NO_MODEL, isNamed ? why : path + ": " + why, unusable);
         } finally {

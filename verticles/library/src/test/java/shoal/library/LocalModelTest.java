@@ -201,6 +201,7 @@ final class LocalModelTest {
     @Test
     void failuresNameCauseAndRemedy() throws IOException {
         Path text = Files.writeString(folder.resolve("notes.gguf"), "These are notes, and no model at all.");
+        assertFails(Reason.NO_MODEL, "shoal convert", () -> Shoal.open(Path.of("hf.co/owner/model")));
         assertFails(Reason.NO_MODEL, "does not exist", () -> Shoal.open(folder.resolve("missing.gguf")));
         assertFails(Reason.NO_MODEL, "is a directory", () -> Shoal.open(folder));
         assertFails(Reason.NO_MODEL, "GGUF", () -> Shoal.open(text));
