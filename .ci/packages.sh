@@ -31,7 +31,7 @@ until_ready='until_ready() { coproc role { shoal "$@" --events --exit-with-stdin
 # With AOTMode=on, a JVM ends if it cannot use its AOT cache.
 strict='JAVA_TOOL_OPTIONS=-XX:AOTMode=on'
 
-# No registry need answer: the image's base is the same clean root, made from this machine's sources of Debian.
+# No registry need answer: the image's base is the same clean root, made from Debian's packages.
 export CONTAINERS_STORAGE_CONF=$scratch/storage.conf BUILDAH_ISOLATION=chroot SHOAL_BASE_IMAGE=localhost/debian
 printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$scratch" "$scratch" >"$CONTAINERS_STORAGE_CONF"
 mmdebstrap --quiet --variant=essential --include=passwd "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"

@@ -132,6 +132,7 @@ make_packages() { # [--quick]
   version=${version#shoal }
   rm -rf "$dist" "$work"
   mkdir -p "$dist" "$work"
+  trap 'rm -rf "$dist"' EXIT # An interrupted run must leave no package that looks whole.
   cp "$jar" "$dist/shoal-$version.jar"
   say "making the runtime and its AOT caches …"
   make_folder
@@ -147,6 +148,7 @@ make_packages() { # [--quick]
     fi
   fi
   bash "$here/index.sh" "$dist" "$version"
+  trap - EXIT
   [ "$jar" -nt "$home/shoal.args" ] && take_notes # The checkout has a new jar too.
   (cd "$home" && du -m target/dist/* | awk '{ printf "%5d MiB  %s\n", $1, $2 }')
   return $status

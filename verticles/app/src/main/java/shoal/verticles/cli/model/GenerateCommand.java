@@ -164,8 +164,8 @@ public final class GenerateCommand implements Callable<Integer> {
 
     private FoundModel bundled() throws IOException {
         if (!json) {
-            System.err.printf(
-                    "The bundled model only continues children's stories; --model names another one.%n%n%s", prompt);
+            System.err.println("The bundled model only continues children's stories; --model names another one.");
+            System.err.print(System.lineSeparator() + prompt);
         }
         return new FoundModel(BundledModel.temporaryCopy());
     }
