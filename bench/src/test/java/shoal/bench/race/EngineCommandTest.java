@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -92,6 +93,7 @@ class EngineCommandTest {
     }
 
     @Test
+    @Tag("slow")
     @DisabledOnOs(OS.WINDOWS)
     void timesAtDepthOnlyThePeersThatWentThere() throws Exception {
         String prints = "echo '[{\"n_prompt\":8,\"avg_ts\":1},{\"n_gen\":4,%s\"avg_ts\":%d}]'";

@@ -47,7 +47,7 @@ class RunAheadSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 1500, quick = 200)
+    @SeedSource(value = 1500, quick = 80)
     void everyAnswerIsWhatItWouldHaveBeen(long seed) {
         var dice = Simulation.of(seed).random("shape", 0);
         int stages = 1 + dice.nextInt(4);

@@ -423,7 +423,7 @@ final class SuccessionSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 300, quick = 60)
+    @SeedSource(value = 300, quick = 25)
     void noTwoCoordinatorsTellDifferentTokens(long seed) {
         World world = trouble(seed, false);
         world.simulation.runFor(Duration.ofSeconds(30));

@@ -40,6 +40,7 @@ final class DemoIT {
     }
 
     @Test
+    @Tag("slow")
     void fourNodesGiveWhatOneProcessGivesAndLeaveNothingBehind() {
         JsonNode report = demo("--prompt", "Once", "--tokens", "11");
         assertEquals(

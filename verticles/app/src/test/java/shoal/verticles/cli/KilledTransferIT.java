@@ -27,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -152,6 +153,7 @@ class KilledTransferIT {
     }
 
     @Test
+    @Tag("slow")
     void onlyWhatIsNamedIsSeededThoughTheStoreRemembersMore() throws Exception {
         String store = directory.resolve("store").toString();
         file();

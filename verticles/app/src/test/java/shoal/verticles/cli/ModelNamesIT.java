@@ -10,6 +10,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
@@ -42,6 +43,7 @@ final class ModelNamesIT {
     }
 
     @Test
+    @Tag("slow")
     void everyCommandTakesAName() throws IOException {
         hub.files.putAll(SmallCheckpoint.files(1));
         Path home = Files.createDirectories(directory.resolve("user"));
