@@ -72,11 +72,11 @@ case $arch in
     ;;
 esac
 wait
-objects=
+set -- # The arguments collect the objects, whose paths may hold spaces.
 defines=
 for name in $levels; do
   if [ -f "$work/level-$name.o" ]; then
-    objects="$objects $work/level-$name.o"
+    set -- "$@" "$work/level-$name.o"
     defines="$defines -DHAVE_$name"
   else
     echo "native kernels of level $name are not built: $(grep -m 1 error "$work/level-$name.log")"
@@ -86,9 +86,9 @@ for source in "$here"/*.c; do
   case $source in */level-* | */hash.c | */methods.c) continue ;; esac
   object=$work/$(basename "$source" .c).o
   "$cc" $flags $defines -c "$source" -o "$object" 2>"$work/log" || skip "$(head -n 1 "$work/log")"
-  objects="$objects $object"
+  set -- "$@" "$object"
 done
-"$cc" -shared -o "$target" $objects 2>"$work/log" || skip "$(head -n 1 "$work/log")"
+"$cc" -shared -o "$target" "$@" 2>"$work/log" || skip "$(head -n 1 "$work/log")"
 "$cc" $flags -shared -o "${target%.*}base.${target##*.}" "$here/hash.c" "$here/methods.c" 2>"$work/log" || skip "$(head -n 1 "$work/log")"
 printf '%s\n' "$stamp" >"$work/stamp"
 others

@@ -24,7 +24,7 @@ todo=""
 for source in "$work"/*.cu; do
   name=$(sha256sum "$source" | cut -d' ' -f1)
   wanted="$wanted$name "
-  [ -s "$out/$name.ptx" ] || todo="$todo $source:$name"
+  [ -s "$out/$name.ptx" ] || todo="$todo ${source##*/}:$name" # The folder's path may hold spaces.
 done
 for old in "$out"/*.ptx; do
   case "$wanted" in *" $(basename "$old" .ptx) "*) ;; *) rm -f "$old" ;; esac
@@ -33,7 +33,7 @@ done
 echo "kernels: compiling$(echo "$todo" | wc -w | tr -d '\n') sources with nvcc"
 # Warning 177 (unused function) would bury the errors: each source uses only a part of portable.h.
 printf '%s\n' $todo | xargs -n 1 -P 2 sh -c '
-  nvcc --ptx -arch=compute_80 --fmad=false --diag-suppress 177 -o "$1/$$.part" "${2%:*}" && mv "$1/$$.part" "$1/${2##*:}.ptx"' compile "$out" || {
+  nvcc --ptx -arch=compute_80 --fmad=false --diag-suppress 177 -o "$1/$$.part" "$2/${3%:*}" && mv "$1/$$.part" "$1/${3##*:}.ptx"' compile "$out" "$work" || {
   echo "kernels: nvcc here does not compile them; without their PTX, CUDA needs NVRTC at run time" >&2
   rm -f "$out"/*.part
   exit 1
