@@ -218,6 +218,11 @@ public final class Stage implements AutoCloseable {
         return compiled.placement();
     }
 
+    /** The stage as its kernels run it. */
+    public CompiledStage compiled() {
+        return compiled;
+    }
+
     /** As {@link CompiledStage#runExpert}. */
     public float[] runExpert(int mixture, int expert, float[] inputs) {
         return compiled.runExpert(mixture, expert, inputs);

@@ -188,6 +188,16 @@ public final class NativeOperations implements HostOperations {
     }
 
     @Override
+    public void pack(float[] values, int from, int blocks, ActivationScale scale, byte[] out, int at) {
+        others.pack(values, from, blocks, scale, out, at);
+    }
+
+    @Override
+    public void unpack(byte[] in, int at, int blocks, ActivationScale scale, float[] values, int from) {
+        others.unpack(in, at, blocks, scale, values, from);
+    }
+
+    @Override
     public float sum(float[] values, int offset, int size) {
         return others.sum(values, offset, size);
     }

@@ -24,20 +24,36 @@ final class BatchAttention {
         this.pool = pool;
     }
 
+    /** KV heads first..end-1 of all, in a cache that begins with head cachedFrom. */
+    record Heads(int all, int first, int end, int cachedFrom) {}
+
     /** queries, out: (rows, heads * head size). {@link CacheOp.AttendSpans} explains ahead and chunked. */
     void attend(
             Op.Attention op, BatchRows batch, float @Nullable [] ahead, boolean chunked, float[] queries, float[] out) {
+        int all = cache.part(op.layer()).heads();
+        attend(op, new Heads(all, 0, all, 0), batch, ahead, chunked, queries, out);
+    }
+
+    /** The same for the queries of some KV heads. */
+    void attend(
+            Op.Attention op,
+            Heads own,
+            BatchRows batch,
+            float @Nullable [] ahead,
+            boolean chunked,
+            float[] queries,
+            float[] out) {
         int rows = batch.count();
-        int kvHeads = cache.part(op.layer()).heads();
+        int kvHeads = own.end() - own.first();
         int heads = op.heads();
         int size = cache.part(op.layer()).size();
-        int group = heads / kvHeads;
+        int group = heads / own.all();
         int together = Math.max(1, QUERIES_TOGETHER / group);
         long seen = 0;
         for (int t = 0; t < rows; t++) {
             seen += batch.position(t) + 1 - op.scores().first(batch.position(t));
         }
-        boolean shared = pool.pieces(COST * 2 * seen * heads * size) > 1;
+        boolean shared = pool.pieces(COST * 2 * seen * kvHeads * group * size) > 1;
         // One token has only a block per KV head. Those that do not divide evenly among the threads are split by query
         // heads.
         int odd = shared && rows == 1 ? kvHeads % pool.threads() : 0;
@@ -64,14 +80,14 @@ final class BatchAttention {
                     && (!chunked || position + count < rule.window())) {
                 count++;
             }
-            for (int head = 0; head < heads; ) {
+            for (int head = own.first() * group; head < own.end() * group; ) {
                 int kvHead = head / group;
-                int most = kvHead < odd ? Math.ceilDiv(group, pool.threads() / odd) : group;
+                int most = kvHead - own.first() < odd ? Math.ceilDiv(group, pool.threads() / odd) : group;
                 int taken = Math.min(most, (kvHead + 1) * group - head);
                 blocks.add(new AttentionBlock(
                         batch.sequence(t),
                         op.layer(),
-                        kvHead,
+                        kvHead - own.cachedFrom(),
                         last,
                         count,
                         head,

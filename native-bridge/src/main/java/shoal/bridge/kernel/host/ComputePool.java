@@ -4,12 +4,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A small pool of platform threads for computing. Any thread may run any piece of work, but each output belongs to
- * exactly one piece, so results are deterministic. Only one thread may call it at a time.
+ * exactly one piece, so results are deterministic. Several callers take turns, one piece of work at a time.
  */
 public final class ComputePool implements AutoCloseable {
     /**
@@ -41,6 +42,10 @@ public final class ComputePool implements AutoCloseable {
 
     private final List<Worker> workers = new ArrayList<>();
     private final int threads;
+
+    /** It is fair, so that a node's own stage cannot starve the group that it helps. */
+    private final ReentrantLock turn = new ReentrantLock(true);
+
     private volatile @Nullable Job current;
     private volatile boolean closed;
 
@@ -92,15 +97,20 @@ public final class ComputePool implements AutoCloseable {
             return;
         }
         Job job = new Job(size, least, most, threads, body, Thread.currentThread());
-        current = job;
-        for (Worker worker : workers) {
-            if (worker.parked) {
-                LockSupport.unpark(worker);
+        turn.lock();
+        try {
+            current = job;
+            for (Worker worker : workers) {
+                if (worker.parked) {
+                    LockSupport.unpark(worker);
+                }
             }
+            job.work();
+            job.await();
+            current = null;
+        } finally {
+            turn.unlock();
         }
-        job.work();
-        job.await();
-        current = null;
         Throwable failure = job.failure;
         if (failure instanceof RuntimeException unchecked) {
             throw unchecked;

@@ -1,6 +1,7 @@
 package shoal.bridge.kernel.host;
 
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ExpertPaging;
@@ -31,6 +32,13 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
     /** Null if all experts are mapped. */
     @Nullable PagedWeights paged() {
         return down.weights() instanceof PagedWeights paged ? paged : null;
+    }
+
+    /** The stacked matrices, each once. The experts must not be paged. */
+    List<HostWeights> matrices() {
+        var ups = (HostWeights) up.weights();
+        var downs = (HostWeights) down.weights();
+        return gate.weights() == up.weights() ? List.of(ups, downs) : List.of((HostWeights) gate.weights(), ups, downs);
     }
 
     int hidden() {

@@ -12,6 +12,7 @@ final class HostCache {
     private final CacheShape shape;
     private final List<HostPages> pools;
     private final long[] offsets;
+    private volatile CacheMirror[] mirrors = {};
 
     HostCache(CacheShape shape) {
         this.shape = shape;
@@ -29,6 +30,15 @@ final class HostCache {
 
     HostPages pool(CachePart.Pool pool) {
         return pools.get(pool.ordinal());
+    }
+
+    /** What the helpers of a group have of this cache. */
+    CacheMirror[] mirrors() {
+        return mirrors;
+    }
+
+    void mirroredBy(List<CacheMirror> helpers) {
+        mirrors = helpers.toArray(CacheMirror[]::new);
     }
 
     long offset(int part) {

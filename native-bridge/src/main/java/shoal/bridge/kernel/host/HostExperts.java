@@ -11,6 +11,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.ExpertPaging;
@@ -35,7 +36,15 @@ final class HostExperts {
      * @param starts where each chosen expert's assignments begin in that order, and the end
      * @param parts a result for each assignment
      */
-    private record Work(ExpertLayer layer, float[] in, long[] order, int[] starts, int used, float[] parts) {
+    record Work(
+            ExpertLayer layer,
+            float[] in,
+            float[] choices,
+            long[] order,
+            int[] starts,
+            int used,
+            float[] parts,
+            Slot out) {
         int expert(int chosen) {
             return (int) (order[starts[chosen]] >> Integer.SIZE);
         }
@@ -95,8 +104,33 @@ final class HostExperts {
         together = new ExpertArithmetic(operations, pool);
     }
 
-    void run(Op.Experts op, BatchRows tokens) {
+    void run(Op op, BatchRows tokens) {
         int rows = tokens.count();
+        Work work = choose(op, rows);
+        PagedWeights paged = work.layer().paged();
+        if (paged == null) {
+            runMapped(work, rows);
+        } else {
+            for (long each : work.order()) {
+                paged.paging()
+                        .chosen(tokens.sequence((int) each / work.used()), paged.layer(), (int) (each >> Integer.SIZE));
+            }
+            runPaged(work, paged, tokens, () -> lookahead.routed(op, work.choices(), rows));
+        }
+        sum(work, rows);
+    }
+
+    /** Finds each token's experts. The result is valid until the next call. */
+    Work choose(Op op, int rows) {
+        return switch (op) {
+            case Op.Experts plain -> assign(op, plain.in(), route(plain, rows), plain.used(), plain.out(), rows);
+            case ProductOp.Mixture routed ->
+                assign(op, routed.in(), slots.read(routed.choices()), routed.used(), routed.out(), rows);
+            default -> throw new IllegalArgumentException(op + " has no experts");
+        };
+    }
+
+    private float[] route(Op.Experts op, int rows) {
         HostBuffer logits = scratch("logits", op.experts());
         products.multiply(List.of(ExpertArithmetic.product(op.router(), 0, logits)), slots.buffer(op.in()), rows);
         float[] choices = scratch("choices", 2 * op.used()).overwrite(rows);
@@ -104,16 +138,11 @@ final class HostExperts {
         for (int t = 0; t < rows; t++) {
             router.route(logits.values(), t, 0, choices);
         }
-        run(op, op.in(), choices, op.used(), op.out(), tokens);
+        return choices;
     }
 
-    void run(ProductOp.Mixture op, BatchRows tokens) {
-        run(op, op.in(), slots.read(op.choices()), op.used(), op.out(), tokens);
-    }
-
-    private void run(Op op, Slot in, float[] choices, int used, Slot out, BatchRows tokens) {
+    private Work assign(Op op, Slot in, float[] choices, int used, Slot out, int rows) {
         ExpertLayer layer = Objects.requireNonNull(ExpertLayer.of(op));
-        int rows = tokens.count();
         int hidden = in.width();
         long[] order = new long[rows * used];
         Arrays.setAll(order, i -> (long) choices[i / used * 2 * used + i % used] << Integer.SIZE | i);
@@ -122,18 +151,26 @@ final class HostExperts {
         int[] starts = IntStream.rangeClosed(0, order.length)
                 .filter(i -> i == 0 || i == order.length || order[i] >> Integer.SIZE != order[i - 1] >> Integer.SIZE)
                 .toArray();
-        var work = new Work(layer, slots.read(in), order, starts, used, parts);
-        PagedWeights paged = layer.paged();
-        if (paged == null) {
-            runMapped(work, rows);
-        } else {
-            for (long each : order) {
-                paged.paging().chosen(tokens.sequence((int) each / used), paged.layer(), (int) (each >> Integer.SIZE));
-            }
-            runPaged(work, paged, tokens, () -> lookahead.routed(op, choices, rows));
-        }
-        float[] sums = slots.overwrite(out, rows);
-        pool.ranges(rows, pool.pieces(4L * order.length * hidden), (from, to) -> {
+        return new Work(layer, slots.read(in), choices, order, starts, used, parts, out);
+    }
+
+    /** Runs those of the chosen experts that the caller is responsible for, and returns how many that were. */
+    int runOwn(Work work, int rows, IntPredicate isOwn) {
+        int[] own = IntStream.range(0, work.starts().length - 1)
+                .filter(chosen -> isOwn.test(work.expert(chosen)))
+                .toArray();
+        forEach(own.length, rows, (i, arithmetic) -> run(work, own[i], work.layer(), work.expert(own[i]), arithmetic));
+        return own.length;
+    }
+
+    /** Adds up the results of all chosen experts. */
+    void sum(Work work, int rows) {
+        int hidden = work.layer().hidden();
+        int used = work.used();
+        float[] choices = work.choices();
+        float[] parts = work.parts();
+        float[] sums = slots.overwrite(work.out(), rows);
+        pool.ranges(rows, pool.pieces(4L * rows * used * hidden), (from, to) -> {
             Arrays.fill(sums, from * hidden, to * hidden, 0f);
             for (int t = from; t < to; t++) {
                 for (int rank = 0; rank < used; rank++) {

@@ -9,6 +9,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.group.Deal;
 
 /**
  * CPU kernels: weights stay mapped, programs are interpreted operation by operation over one thread pool, which this
@@ -72,6 +73,11 @@ public final class HostKernels implements Kernels {
     @Override
     public void close() {
         pool.close();
+    }
+
+    /** Prepares to compute one helper's part of a stage that another machine leads. It takes turns with the stages on their threads. */
+    public GroupHelper helper(StageProgram program, Deal deal, int rank) {
+        return new GroupHelper(program, deal, rank, operations, pool);
     }
 
     /** These kernels for a network that is no stage, such as a projector. It shares their threads, so only one of the two may run. */

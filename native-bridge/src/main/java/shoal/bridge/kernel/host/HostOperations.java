@@ -1,7 +1,9 @@
 package shoal.bridge.kernel.host;
 
 import java.util.Set;
+import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.group.Packing;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -88,6 +90,16 @@ public interface HostOperations {
 
     default void addScaled(float factor, float[] term, int from, float[] sum, int at, int count) {
         map(ElementMap.ADD_SCALED, factor, 0, term, from, term, from, sum, at, count, 1);
+    }
+
+    /** As {@link Packing#pack}. */
+    default void pack(float[] values, int from, int blocks, ActivationScale scale, byte[] out, int at) {
+        Packing.pack(values, from, blocks, scale, out, at);
+    }
+
+    /** As {@link Packing#unpack}. */
+    default void unpack(byte[] in, int at, int blocks, ActivationScale scale, float[] values, int from) {
+        Packing.unpack(in, at, blocks, scale, values, from);
     }
 
     /** Sums over a key are made in rising order, by fused multiply-add. */

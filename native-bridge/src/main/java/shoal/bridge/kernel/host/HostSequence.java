@@ -52,7 +52,18 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     public HostSequence fork(int positions) {
         var fork = new HostSequence(cache, capacity());
         fork.beginAs(this, positions);
+        for (CacheMirror mirror : cache.mirrors()) {
+            mirror.forked(this, fork, positions);
+        }
         return fork;
+    }
+
+    @Override
+    public void truncate(int newLength) {
+        super.truncate(newLength);
+        for (CacheMirror mirror : cache.mirrors()) {
+            mirror.truncated(this, newLength);
+        }
     }
 
     /** The page that holds a position of the layers without a window. */
@@ -133,8 +144,13 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     void store(int layer, int position, float[] keys, float[] values, int offset) {
+        store(layer, position, keys, values, offset, 0, shape.part(layer).heads());
+    }
+
+    /** Stores heads first..end-1. The offset is where head 0 begins in the arrays. */
+    void store(int layer, int position, float[] keys, float[] values, int offset, int first, int end) {
         int size = headSize(layer);
-        for (int head = 0; head < shape.part(layer).heads(); head++) {
+        for (int head = first; head < end; head++) {
             storeKey(
                     page(layer, position),
                     keysOffset(layer, head),

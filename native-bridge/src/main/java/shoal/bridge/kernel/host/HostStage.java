@@ -1,81 +1,62 @@
 package shoal.bridge.kernel.host;
 
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CompiledStage;
-import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PausedBatch;
-import shoal.bridge.kernel.PreparedWeights;
-import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
-import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.base.Bounds;
 
-/** Interprets a program, one operation after another. Large operations are split over the pool by output, never within a sum. */
+/** A program on the CPU: its cache, and the way of a batch through it. */
 final class HostStage implements CompiledStage {
-    private static final ValueLayout.OfFloat FLOAT =
-            ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
-
     private final StageProgram program;
-    private final HostOperations operations;
-    private final ComputePool pool;
-    private final MatrixProducts products;
-    private final BatchAttention attentions;
-    private final WholeTextOperations wholeTexts;
     private final boolean needsWholeTexts;
     private final HostCache cache;
-    private final HostSlots slots;
-    private final HostRopes ropes;
-    private final HostExperts experts;
-    private final ExpertLookahead lookahead;
+    private final HostInterpreter interpreter;
     private final SingleExperts singleExperts;
-    private final RowOperations rowOperations;
-    private final StateOperations states;
-    private final RowAttention rowAttention;
     private final ProgramCut cut;
 
     /** Operations from this one on write no cache, so they run only for the tokens whose logits are wanted. */
     private final int firstReadOnly;
 
+    /** Null unless other machines help with this stage. */
+    private volatile @Nullable GroupLeader leader;
+
     HostStage(StageProgram program, HostOperations operations, ComputePool pool) {
         this.program = program;
-        this.operations = operations;
-        this.pool = pool;
-        products = new MatrixProducts(operations, pool);
-        attentions = new BatchAttention(program.cache(), operations, pool);
         cache = new HostCache(program.cache());
-        HostBuffer[] buffers = program.slots().stream()
-                .map(slot -> new HostBuffer(slot.width()))
-                .toArray(HostBuffer[]::new);
-        wholeTexts = new WholeTextOperations(buffers, operations, pool);
+        interpreter = new HostInterpreter(program, cache, operations, pool);
         needsWholeTexts = program.needsWholeTexts();
-        slots = new HostSlots(buffers);
-        ropes = new HostRopes(slots, pool);
-        lookahead = new ExpertLookahead(program.body(), slots, operations, products);
-        experts = new HostExperts(slots, operations, pool, lookahead);
         singleExperts = new SingleExperts(program.body(), operations);
-        rowOperations = new RowOperations(slots, operations, pool, ropes);
-        states = new StateOperations(cache, slots, operations, pool);
-        rowAttention = new RowAttention(program.cache(), slots, operations, pool);
         cut = new ProgramCut(program);
         firstReadOnly = program.givesLogits() && !needsWholeTexts
                 ? cut.afterLastCacheWrite()
                 : program.body().size();
+    }
+
+    HostInterpreter interpreter() {
+        return interpreter;
+    }
+
+    HostCache cache() {
+        return cache;
+    }
+
+    void ledBy(@Nullable GroupLeader next) {
+        leader = next;
+    }
+
+    @Nullable GroupLeader leader() {
+        return leader;
     }
 
     @Override
@@ -95,6 +76,10 @@ final class HostStage implements CompiledStage {
 
     @Override
     public void close() {
+        GroupLeader group = leader;
+        if (group != null) {
+            group.close();
+        }
         cache.close();
     }
 
@@ -104,14 +89,23 @@ final class HostStage implements CompiledStage {
         if (batch.tokenCount() == 0) {
             return;
         }
-        BatchRows rows = start(batch);
+        GroupLeader group = leader;
+        if (group == null) {
+            runAlone(batch);
+        } else {
+            group.run(batch);
+        }
+    }
+
+    void runAlone(StageBatch batch) {
+        BatchRows rows = interpreter.start(batch);
         try {
             if (firstReadOnly < program.body().size()
                     && batch.finalStates() == null
                     && rows.count() > Math.max(1, batch.logitRows().length)) {
                 runWithFewerRows(batch, rows);
             } else {
-                compute(program.body(), rows.count(), batch, rows);
+                interpreter.compute(program.body(), rows.count(), batch, rows);
                 finish(batch, rows);
             }
         } finally {
@@ -121,23 +115,14 @@ final class HostStage implements CompiledStage {
 
     private void runWithFewerRows(StageBatch batch, BatchRows rows) {
         int at = firstReadOnly;
-        compute(program.body().subList(0, at), rows.count(), batch, rows);
+        interpreter.compute(program.body().subList(0, at), rows.count(), batch, rows);
         int[] wanted = batch.logitRows();
         if (wanted.length == 0) {
             return;
         }
-        cut.liveAt(at).forEach(slot -> select(buffer(slot), buffer(slot), wanted));
-        rows.keep(wanted);
-        ropes.forget();
-        compute(program.body().subList(at, program.body().size()), wanted.length, batch, rows);
-        finish(
-                new StageBatch(
-                        batch.slices(),
-                        null,
-                        null,
-                        IntStream.range(0, wanted.length).toArray(),
-                        batch.output()),
-                rows);
+        StageBatch narrowed = interpreter.narrow(cut.liveAt(at), batch, rows);
+        interpreter.compute(program.body().subList(at, program.body().size()), wanted.length, batch, rows);
+        finish(narrowed, rows);
     }
 
     @Override
@@ -145,7 +130,7 @@ final class HostStage implements CompiledStage {
         check(batch);
         Bounds.requireRange("tokens", batch.tokenCount(), 1, Integer.MAX_VALUE);
         Bounds.requireRange("layers", layers, 1, program.cache().layers());
-        var begun = new Paused(batch, start(batch));
+        var begun = new Paused(batch, interpreter.start(batch));
         begun.compute(layers);
         return begun;
     }
@@ -177,16 +162,15 @@ final class HostStage implements CompiledStage {
                                 "a sequence was closed while its tokens waited for layer " + layers);
                     }
                 }
-                ropes.forget();
+                interpreter.ropes.forget();
                 carried.forEach((slot, values) ->
-                        System.arraycopy(values, 0, slots.overwrite(slot, rows.count()), 0, values.length));
+                        System.arraycopy(values, 0, interpreter.slots.overwrite(slot, rows.count()), 0, values.length));
                 compute(upTo);
             }
         }
 
         private void compute(int upTo) {
-            HostStage.this.compute(
-                    program.body().subList(cut.start(layers), cut.start(upTo)), rows.count(), batch, rows);
+            interpreter.compute(program.body().subList(cut.start(layers), cut.start(upTo)), rows.count(), batch, rows);
             layers = upTo;
             carried.clear();
             if (upTo == program.cache().layers()) {
@@ -194,8 +178,8 @@ final class HostStage implements CompiledStage {
                 rows.release();
             } else {
                 cut.carriedInto(upTo)
-                        .forEach(slot ->
-                                carried.put(slot, Arrays.copyOf(slots.read(slot), rows.count() * slot.width())));
+                        .forEach(slot -> carried.put(
+                                slot, Arrays.copyOf(interpreter.slots.read(slot), rows.count() * slot.width())));
             }
         }
     }
@@ -212,41 +196,10 @@ final class HostStage implements CompiledStage {
                         sequence instanceof HostSequence host && host.shape().equals(program.cache()));
     }
 
-    /** Makes room for the batch's positions and takes its input. */
-    private BatchRows start(StageBatch batch) {
-        ropes.forget();
-        if (!program.readsTokens()) {
-            take(batch.input(), program.input(), batch.tokenCount());
-        }
-        Slot pictures = program.pictures();
-        if (pictures != null) {
-            take(batch.pictures(), pictures, batch.tokenCount());
-        }
-        return new BatchRows(batch);
-    }
-
-    private void take(@Nullable MemorySegment input, Slot slot, int rows) {
-        if (input == null) {
-            Arrays.fill(slots.overwrite(slot, rows), 0, rows * slot.width(), 0f);
-        } else {
-            MemorySegment.copy(input, FLOAT, 0, slots.overwrite(slot, rows), 0, rows * slot.width());
-        }
-    }
-
-    private void compute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
-        for (int i = 0; i < ops.size(); ) {
-            if (!lookahead.isEmpty()) {
-                lookahead.before(ops.get(i), rows);
-            }
-            i += execute(ops.subList(i, ops.size()), rows, batch, tokens);
-        }
-    }
-
     private void finish(StageBatch batch, BatchRows tokens) {
         MemorySegment finalStates = batch.finalStates();
         if (finalStates != null) {
-            Slot slot = present(program.finalStates());
-            MemorySegment.copy(slots.read(slot), 0, finalStates, FLOAT, 0, tokens.count() * slot.width());
+            interpreter.give(Objects.requireNonNull(program.finalStates()), tokens.count(), finalStates);
         }
         int rows = batch.tokenCount();
         if (program.givesLogits()) {
@@ -254,217 +207,8 @@ final class HostStage implements CompiledStage {
             if (rows == 0) {
                 return;
             }
-            compute(program.head(), rows, batch, tokens);
+            interpreter.compute(program.head(), rows, batch, tokens);
         }
-        Slot output = program.output();
-        MemorySegment.copy(buffer(output).values(), 0, batch.output(), FLOAT, 0, rows * output.width());
-    }
-
-    /** Runs the first of some operations, with products of the same rows that follow it; returns how many that were. */
-    private int execute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
-        switch (ops.getFirst()) {
-            case Op.Embed(PreparedWeights table, Slot out) ->
-                embed((HostWeights) table, present(batch.tokenIds()), out, rows);
-            case Op.RmsNorm(Slot in, float[] weight, float epsilon, Slot out) ->
-                rmsNorm(buffer(in).values(), rows, weight, epsilon, buffer(out).overwrite(rows));
-            case Op.RmsNormRuns(Slot values, float[] weight, float epsilon) -> {
-                float[] changed = buffer(values).change();
-                rmsNorm(changed, rows * (values.width() / weight.length), weight, epsilon, changed);
-            }
-            case Op.LayerNorm norm -> layerNorm(norm, rows);
-            case Op.MatMul first -> {
-                return multiply(first.in(), ops, rows);
-            }
-            case Op.Rope rope ->
-                ropes.rotate(
-                        new RowOp.Rotate(rope.values(), rope.headSize(), 0, rope.table(), 0, null),
-                        rope.heads(),
-                        tokens);
-            case Op.Store(int layer, Slot keys, Slot values) -> store(layer, keys, values, tokens);
-            case Op.Attention op -> attend(new CacheOp.AttendSpans(op, null, false), tokens);
-            case Op.Gate(Slot gate, Slot up, Op.Gating gating) -> gate(buffer(gate), buffer(up), gating, rows);
-            case Op.Gelu(Slot values) -> gelu(buffer(values).change(), rows * values.width());
-            case Op.Scale(Slot values, float factor) -> scale(buffer(values).change(), rows * values.width(), factor);
-            case Op.SoftCap(Slot values, float cap) -> softCap(buffer(values).change(), rows * values.width(), cap);
-            case Op.Add(Slot term, Slot sum) ->
-                add(buffer(term).values(), buffer(sum).change(), rows * sum.width());
-            case Op.AddGated(Slot term, Slot gate, Slot sum) ->
-                addGated(
-                        buffer(term).values(),
-                        buffer(gate).values(),
-                        buffer(sum).change(),
-                        rows,
-                        sum.width());
-            case Op.SelectRows(Slot in, Slot out) -> select(buffer(in), buffer(out), batch.logitRows());
-            case Op.Experts op -> experts.run(op, tokens);
-            case ProductOp.Mixture op -> experts.run(op, tokens);
-            case ProductOp.PerHead op ->
-                products.multiplyPerHead((HostWeights) op.stacked(), buffer(op.in()), buffer(op.out()), rows);
-            case ProductOp.Lookup(PreparedWeights table, Slot ids, Slot out) ->
-                embed(
-                        (HostWeights) table,
-                        IntStream.range(0, rows)
-                                .map(t -> Math.clamp((int) slots.read(ids)[t], 0, table.rows() - 1))
-                                .toArray(),
-                        out,
-                        rows);
-            case RowOp op -> rowOperations.execute(op, rows, batch, tokens);
-            case CacheOp.WithHistory op -> states.execute(op, tokens);
-            case CacheOp.Recurrence op -> states.recur(op, tokens);
-            case CacheOp.StoreRows op -> rowAttention.store(op, tokens);
-            case CacheOp.SelectBlocks op -> rowAttention.select(op, tokens);
-            case CacheOp.AttendRows op -> rowAttention.attend(op, tokens);
-            case CacheOp.AttendSpans op -> attend(op, tokens);
-            case Op.WholeText op -> wholeTexts.execute(op, batch);
-        }
-        return 1;
-    }
-
-    private void embed(HostWeights table, int[] ids, Slot out, int rows) {
-        table.await(ids, 1);
-        float[] values = buffer(out).overwrite(rows);
-        for (int t = 0; t < rows; t++) {
-            operations.dequantiseRow(table, ids[t], values, t * out.width());
-        }
-    }
-
-    private void rmsNorm(float[] in, int rows, float[] weight, float epsilon, float[] out) {
-        int width = weight.length;
-        pool.ranges(
-                rows,
-                pool.pieces((long) rows * width),
-                (from, to) -> operations.map(
-                        ElementMap.RMS_NORM,
-                        epsilon,
-                        0,
-                        in,
-                        from * width,
-                        weight,
-                        0,
-                        out,
-                        from * width,
-                        width,
-                        to - from));
-    }
-
-    private void layerNorm(Op.LayerNorm norm, int rows) {
-        int width = norm.in().width();
-        float[] in = buffer(norm.in()).values();
-        float[] out = buffer(norm.out()).overwrite(rows);
-        float[] weight = norm.weight();
-        float[] bias = norm.bias();
-        pool.ranges(rows, pool.pieces((long) rows * width), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                int base = t * width;
-                float mean = operations.sum(in, base, width) / width;
-                for (int c = 0; c < width; c++) {
-                    out[base + c] = in[base + c] - mean;
-                }
-                float variance = operations.sumOfSquares(out, base, width) / width;
-                float scale = 1f / (float) Math.sqrt(variance + norm.epsilon());
-                for (int c = 0; c < width; c++) {
-                    float value = out[base + c] * scale * weight[c];
-                    out[base + c] = bias == null ? value : value + bias[c];
-                }
-            }
-        });
-    }
-
-    /** All products of that slot that the operations begin with, together; returns how many. */
-    private int multiply(Slot in, List<Op> ops, int rows) {
-        List<MatrixProducts.Product> together = new ArrayList<>();
-        for (Op op : ops) {
-            if (!(op instanceof Op.MatMul(PreparedWeights weights, float @Nullable [] bias, Slot from, Slot out))
-                    || !from.equals(in)) {
-                break;
-            }
-            together.add(new MatrixProducts.Product((HostWeights) weights, bias, 0, buffer(out)));
-        }
-        products.multiply(together, buffer(in), rows);
-        return together.size();
-    }
-
-    private void attend(CacheOp.AttendSpans spans, BatchRows tokens) {
-        Op.Attention op = spans.attention();
-        Slot ahead = spans.ahead();
-        attentions.attend(
-                op,
-                tokens,
-                ahead == null ? null : slots.read(ahead),
-                spans.chunked(),
-                slots.read(op.queries()),
-                slots.overwrite(op.out(), tokens.count()));
-    }
-
-    private void store(int layer, Slot keys, Slot values, BatchRows tokens) {
-        int rows = tokens.count();
-        float[] k = buffer(keys).values();
-        float[] v = buffer(values).values();
-        pool.ranges(rows, pool.pieces(4L * rows * keys.width()), (from, to) -> {
-            for (int t = from; t < to; t++) {
-                tokens.sequence(t).store(layer, tokens.position(t), k, v, t * keys.width());
-            }
-        });
-    }
-
-    private void gate(HostBuffer gate, HostBuffer up, Op.Gating gating, int rows) {
-        float[] g = gate.change();
-        float[] u = up.values();
-        int size = rows * gate.width();
-        pool.ranges(size, pool.pieces(8L * size), (from, to) -> operations.gate(g, u, gating, from, to));
-    }
-
-    private void gelu(float[] values, int size) {
-        pool.ranges(size, pool.pieces(8L * size), (from, to) -> {
-            for (int i = from; i < to; i++) {
-                values[i] = Exponential.gelu(values[i]);
-            }
-        });
-    }
-
-    private static void scale(float[] values, int size, float factor) {
-        for (int i = 0; i < size; i++) {
-            values[i] *= factor;
-        }
-    }
-
-    private void softCap(float[] values, int size, float cap) {
-        pool.ranges(
-                size,
-                pool.pieces(8L * size),
-                (from, to) -> operations.map(ElementMap.SOFT_CAP, cap, 0, values, from, to));
-    }
-
-    private void add(float[] term, float[] sum, int size) {
-        pool.ranges(size, pool.pieces(size), (from, to) -> {
-            for (int i = from; i < to; i++) {
-                sum[i] += term[i];
-            }
-        });
-    }
-
-    private void addGated(float[] term, float[] gate, float[] sum, int rows, int width) {
-        for (int t = 0; t < rows; t++) {
-            float share = 1f / (1f + Exponential.exp(-gate[t]));
-            operations.addScaled(share, term, t * width, sum, t * width, width);
-        }
-    }
-
-    private static void select(HostBuffer in, HostBuffer out, int[] rows) {
-        float[] values = out.overwrite(rows.length);
-        for (int i = 0; i < rows.length; i++) {
-            System.arraycopy(in.values(), rows[i] * in.width(), values, i * in.width(), in.width());
-        }
-    }
-
-    private HostBuffer buffer(Slot slot) {
-        return slots.buffer(slot);
-    }
-
-    private static <T> T present(@Nullable T value) {
-        if (value == null) {
-            throw new IllegalStateException("checked before, yet missing");
-        }
-        return value;
+        interpreter.give(program.output(), rows, batch.output());
     }
 }

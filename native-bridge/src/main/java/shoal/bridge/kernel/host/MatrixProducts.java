@@ -22,11 +22,14 @@ final class MatrixProducts {
     }
 
     /**
-     * out[t,o] = row firstRow + o of weights times a batch's row t, plus bias[firstRow + o] if there is one.
-     *
-     * @param out as wide as rows of the matrix are wanted
+     * For o below count: out[t, column + o] = row firstRow + o of weights times a batch's row t, plus bias[firstRow + o] if there is one.
      */
-    record Product(HostWeights weights, float @Nullable [] bias, int firstRow, HostBuffer out) {}
+    record Product(HostWeights weights, float @Nullable [] bias, int firstRow, int count, HostBuffer out, int column) {
+        /** Fills all of out. */
+        Product(HostWeights weights, float @Nullable [] bias, int firstRow, HostBuffer out) {
+            this(weights, bias, firstRow, out.width(), out, 0);
+        }
+    }
 
     /** Several products of the same rows of in. */
     void multiply(List<Product> products, HostBuffer in, int tokens) {
@@ -73,9 +76,9 @@ final class MatrixProducts {
         operations.prepare(first, in, tokens, pool, pool.pieces(4L * tokens * first.columns()));
         int rows = 0;
         for (Product product : products) {
-            product.weights().await(product.firstRow(), product.out().width());
+            product.weights().await(product.firstRow(), product.count());
             product.out().overwrite(tokens);
-            rows += product.out().width();
+            rows += product.count();
         }
         int all = rows;
         pool.ranges(
@@ -91,7 +94,7 @@ final class MatrixProducts {
         for (Product product : products) {
             HostBuffer out = product.out();
             int first = Math.max(from - start, 0);
-            int end = Math.min(to - start, out.width());
+            int end = Math.min(to - start, product.count());
             if (first < end) {
                 operations.multiply(
                         product.weights(),
@@ -101,9 +104,9 @@ final class MatrixProducts {
                         tokens,
                         out.values(),
                         out.width(),
-                        first);
+                        product.column() + first);
             }
-            start += out.width();
+            start += product.count();
         }
     }
 
@@ -113,8 +116,8 @@ final class MatrixProducts {
             float[] values = product.out().values();
             int width = product.out().width();
             for (int t = 0; t < tokens; t++) {
-                for (int c = 0; c < width; c++) {
-                    values[t * width + c] += bias[product.firstRow() + c];
+                for (int c = 0; c < product.count(); c++) {
+                    values[t * width + product.column() + c] += bias[product.firstRow() + c];
                 }
             }
         }

@@ -8,6 +8,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Set;
 import jdk.incubator.vector.FloatVector;
+import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -91,6 +92,24 @@ public final class VectorOperations implements HostOperations {
     @Override
     public void dequantiseRow(HostWeights w, int row, float[] out, int outOffset) {
         scalar.dequantiseRow(w, row, out, outOffset);
+    }
+
+    @Override
+    public void pack(float[] values, int from, int blocks, ActivationScale scale, byte[] out, int at) {
+        if (VectorPacking.FITS) {
+            VectorPacking.pack(values, from, blocks, scale, out, at);
+        } else {
+            HostOperations.super.pack(values, from, blocks, scale, out, at);
+        }
+    }
+
+    @Override
+    public void unpack(byte[] in, int at, int blocks, ActivationScale scale, float[] values, int from) {
+        if (VectorPacking.FITS) {
+            VectorPacking.unpack(in, at, blocks, scale, values, from);
+        } else {
+            HostOperations.super.unpack(in, at, blocks, scale, values, from);
+        }
     }
 
     @Override

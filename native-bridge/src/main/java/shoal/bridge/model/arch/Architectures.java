@@ -126,6 +126,27 @@ public final class Architectures {
         return of(header).isEncoder() ? CacheType.F32 : wanted;
     }
 
+    /** The program that {@link #open} would compile. */
+    public static StageProgram program(TensorSource source, LayerRange range, StageSettings settings) {
+        Gguf header = source.header();
+        ModelConfig config = config(header);
+        requireLayers(config, range);
+        return of(header)
+                .program(
+                        config,
+                        range,
+                        new Weights(source, settings.kernels()),
+                        Math.min(settings.maxContext(), config.contextLength()))
+                .withCacheType(cacheType(header, settings.cacheType()));
+    }
+
+    private static void requireLayers(ModelConfig config, LayerRange range) {
+        if (range.last() >= config.layers()) {
+            throw new MalformedException(
+                    "layers " + range + " are asked for, the model has 0-" + (config.layers() - 1));
+        }
+    }
+
     /**
      * Opens the layers of a range. The tensors stay mapped; nothing is read yet but vectors.
      *
@@ -135,10 +156,7 @@ public final class Architectures {
         Gguf header = source.header();
         Architecture architecture = of(header);
         ModelConfig config = architecture.config(header);
-        if (range.last() >= config.layers()) {
-            throw new MalformedException(
-                    "layers " + range + " are asked for, the model has 0-" + (config.layers() - 1));
-        }
+        requireLayers(config, range);
         CacheType cacheType = cacheType(header, settings.cacheType());
         ModelLayout layout = layout(header);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());

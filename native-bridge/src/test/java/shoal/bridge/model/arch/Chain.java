@@ -33,6 +33,10 @@ final class Chain implements AutoCloseable {
                 settings));
     }
 
+    List<Stage> stages() {
+        return stages;
+    }
+
     Stage last() {
         return stages.getLast();
     }

@@ -1,0 +1,189 @@
+package shoal.codec.group;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A leader's load balancing. After each batch it moves the shares towards equal computing times. A helper sits out for a while when its share
+ * becomes tiny, or when the group is slower than the leader alone. Decoding and prefill each need an instance, since memory and latency
+ * bound the first, and arithmetic and bandwidth the second.
+ */
+public final class Balance {
+    /** A helper sits out below this part of its planned share, because its KV heads alone then hold up the others. */
+    private static final double LEAST_OF_PLANNED = 0.2;
+
+    private static final long FIRST_REST_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long LONGEST_REST_NANOS = TimeUnit.MINUTES.toNanos(5);
+
+    /** The group counts as clearly faster from this ratio on. */
+    private static final double CLEARLY = 1.1;
+
+    /** Single times are noisy, so the median of this many stands for the leader alone. */
+    private static final int ALONE_SAMPLES = 3;
+
+    /**
+     * @param step how far one batch moves the shares, 0..1
+     * @param window how many batches decide whether the group pays
+     * @param warmUp how many first batches are not judged, since the JIT compiler still works on them
+     * @param probes how many first batches the leader may compute alone, to learn its own speed
+     */
+    public record Tempo(double step, int window, int warmUp, int probes) {
+        public static final Tempo DECODING = new Tempo(0.15, 9, 16, 2 * ALONE_SAMPLES);
+        public static final Tempo PREFILL = new Tempo(0.5, 3, 1, 0);
+    }
+
+    /**
+     * What a batch took.
+     *
+     * @param memberNanos by rank, the time that each member computed its own rows
+     * @param nanos the whole batch
+     * @param aloneNanos the leader's own time, extrapolated to all rows
+     * @param size what {@link #alone} was told for batches like this; 0 if there are none
+     */
+    public record Sample(Division division, List<Long> memberNanos, long nanos, long aloneNanos, int size) {}
+
+    private final Deal deal;
+    private final Tempo tempo;
+    private final boolean forced;
+    private final double[] shares;
+    private final boolean[] resting;
+    private final long[] restEnds;
+    private final long[] nextRest;
+    private final Deque<Double> gains = new ArrayDeque<>();
+    private final Deque<Double> togetherCosts = new ArrayDeque<>();
+    private final Deque<Double> aloneCosts = new ArrayDeque<>();
+    private int seen;
+    private int probes;
+
+    /** The group's time for each token when it was found not to pay, or 0. */
+    private double doubtedCost;
+
+    /** @param forced whether helpers stay even if the leader alone is faster */
+    public Balance(Deal deal, Tempo tempo, boolean forced) {
+        this.deal = deal;
+        this.tempo = tempo;
+        this.forced = forced;
+        probes = forced ? 0 : tempo.probes();
+        shares = new double[deal.members()];
+        resting = new boolean[deal.members()];
+        restEnds = new long[deal.members()];
+        nextRest = new long[deal.members()];
+        for (int rank = 1; rank < deal.members(); rank++) {
+            shares[rank] = deal.share(rank).planned();
+            nextRest[rank] = FIRST_REST_NANOS;
+        }
+    }
+
+    /** The division of the next batch. */
+    public Division divide(long nowNanos) {
+        if (probes > 0 && aloneCosts.size() < ALONE_SAMPLES) {
+            probes--;
+            return Division.alone(deal);
+        }
+        var used = new ArrayList<Integer>();
+        for (int rank = 1; rank < deal.members(); rank++) {
+            resting[rank] &= nowNanos - restEnds[rank] < 0;
+            used.add(resting[rank] ? 0 : Math.max(1, (int) Math.round(shares[rank])));
+        }
+        return new Division(deal, used);
+    }
+
+    /** How many times faster than the leader alone the recent batches were; 0 if there were none. */
+    public double gain() {
+        return gains.isEmpty() ? 0 : median(gains);
+    }
+
+    /** The leader has computed a batch alone. That checks the extrapolation, which misleads where members share cores or memory. */
+    public void alone(long nanos, int size) {
+        keep(aloneCosts, (double) nanos / size, ALONE_SAMPLES);
+        if (doubtedCost > 0 && aloneCosts.size() == ALONE_SAMPLES && median(aloneCosts) > CLEARLY * doubtedCost) {
+            // The leader had been timed at a shorter context, or while its machine was quieter.
+            doubtedCost = 0;
+            Arrays.fill(resting, false);
+        }
+    }
+
+    public void together(Sample sample, long nowNanos) {
+        if (seen++ > 0) {
+            equalise(sample, nowNanos);
+        }
+        if (seen <= tempo.warmUp()) {
+            return;
+        }
+        double alone = sample.aloneNanos();
+        if (sample.size() > 0) {
+            keep(togetherCosts, (double) sample.nanos() / sample.size(), tempo.window());
+            alone = aloneCosts.isEmpty() ? alone : Math.min(alone, median(aloneCosts) * sample.size());
+        }
+        keep(gains, alone / Math.max(1, sample.nanos()), tempo.window());
+        if (gains.size() == tempo.window()) {
+            judge(sample.division(), nowNanos);
+        }
+    }
+
+    private void equalise(Sample sample, long nowNanos) {
+        Division division = sample.division();
+        double[] rates = new double[deal.members()];
+        double all = 0;
+        for (int rank = 0; rank < rates.length; rank++) {
+            rates[rank] =
+                    division.share(rank) / Math.max(1.0, sample.memberNanos().get(rank));
+            all += rates[rank];
+        }
+        for (int rank = 1; rank < rates.length; rank++) {
+            if (division.takesPart(rank)) {
+                Deal.Share share = deal.share(rank);
+                shares[rank] += tempo.step() * (Deal.WHOLE * rates[rank] / all - shares[rank]);
+                shares[rank] = Math.min(shares[rank], share.held());
+                if (shares[rank] < LEAST_OF_PLANNED * share.planned()) {
+                    rest(rank, nowNanos);
+                }
+            }
+        }
+    }
+
+    private void judge(Division division, long nowNanos) {
+        double gain = gain();
+        int weakest = 0;
+        for (int rank = 1; rank < deal.members(); rank++) {
+            if (division.takesPart(rank)) {
+                weakest = weakest == 0 || keptPart(rank) < keptPart(weakest) ? rank : weakest;
+                nextRest[rank] = gain >= CLEARLY && keptPart(rank) > 0.75 ? FIRST_REST_NANOS : nextRest[rank];
+            }
+        }
+        if (gain < 1 && !forced) {
+            double cost = togetherCosts.isEmpty() ? 0 : median(togetherCosts);
+            rest(weakest, nowNanos);
+            doubtedCost = cost;
+        }
+    }
+
+    private double keptPart(int rank) {
+        return shares[rank] / deal.share(rank).planned();
+    }
+
+    private void rest(int rank, long nowNanos) {
+        resting[rank] = true;
+        restEnds[rank] = nowNanos + nextRest[rank];
+        nextRest[rank] = Math.min(LONGEST_REST_NANOS, 2 * nextRest[rank]);
+        shares[rank] = deal.share(rank).planned();
+        doubtedCost = 0;
+        gains.clear();
+        togetherCosts.clear();
+    }
+
+    private static void keep(Deque<Double> last, double value, int most) {
+        last.addLast(value);
+        if (last.size() > most) {
+            last.removeFirst();
+        }
+    }
+
+    private static double median(Deque<Double> values) {
+        return values.stream().sorted().toList().get(values.size() / 2);
+    }
+}

@@ -1,0 +1,5 @@
+/** Tensor parallelism: how the members of a group divide a program, and what they exchange. */
+@NullMarked
+package shoal.bridge.kernel.group;
+
+import org.jspecify.annotations.NullMarked;

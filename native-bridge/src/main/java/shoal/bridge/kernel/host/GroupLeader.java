@@ -1,0 +1,294 @@
+package shoal.bridge.kernel.host;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.StageBatch;
+import shoal.bridge.kernel.group.GroupSchedule;
+import shoal.bridge.kernel.group.Mesh;
+import shoal.bridge.kernel.group.MeshException;
+import shoal.bridge.kernel.group.Step;
+import shoal.codec.base.Hash256;
+import shoal.codec.group.Balance;
+import shoal.codec.group.Deal;
+import shoal.codec.group.Division;
+import shoal.codec.group.GroupFigures;
+
+/**
+ * Runs a stage's batches together with the helpers on a mesh. The stage keeps all rows and the whole cache, so it stands by for every helper,
+ * and its callers notice nothing but the speed. Any thread may call the public methods; none of them waits for a batch.
+ */
+public final class GroupLeader implements AutoCloseable {
+    /** Larger batches count as prefill. */
+    private static final int MOST_DECODED = 16;
+
+    /** From so many tokens on, a batch's time grows with them. */
+    private static final int LEAST_COMPARED = 32;
+
+    private final HostStage stage;
+    private final Deal deal;
+    private final List<Step> steps;
+    private final List<OwnPart> parts;
+    private final Balance decoding;
+    private final Balance prefill;
+    private final Outbox outbox = new Outbox();
+    private final AtomicLongArray tokens;
+    private final RecentTimes tokenTimes = new RecentTimes(32);
+    private final RecentTimes exchangeTimes = new RecentTimes(4096);
+    private volatile @Nullable Team team;
+    private volatile Division latest;
+    private volatile double gain;
+
+    /** The helpers of one mesh, by rank. */
+    private record Team(Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<MeshException> lost) {}
+
+    private GroupLeader(HostStage stage, Deal deal, boolean forced) {
+        this.stage = stage;
+        this.deal = deal;
+        HostInterpreter own = stage.interpreter();
+        steps = GroupSchedule.of(own.program);
+        parts = List.of(
+                new OwnPart(own, 0, null),
+                new OwnPart(new HostInterpreter(own.program, stage.cache(), own.operations, own.pool), 0, null));
+        decoding = new Balance(deal, Balance.Tempo.DECODING, forced);
+        prefill = new Balance(deal, Balance.Tempo.PREFILL, forced);
+        tokens = new AtomicLongArray(deal.members());
+        latest = Division.alone(deal);
+    }
+
+    /** Whether a stage runs on the CPU with all its experts mapped. */
+    public static boolean canLead(CompiledStage stage) {
+        return stage instanceof HostStage host
+                && host.interpreter().program.body().stream()
+                        .map(ExpertLayer::of)
+                        .allMatch(layer -> layer == null || layer.paged() == null);
+    }
+
+    /**
+     * Prepares to lead a stage for which {@link #canLead} holds. The stage runs alone until this {@link #use}s a mesh.
+     *
+     * @param forced as in {@link Balance}
+     */
+    public static GroupLeader of(CompiledStage stage, Deal deal, boolean forced) {
+        return new GroupLeader((HostStage) stage, deal, forced);
+    }
+
+    /**
+     * Replaces the mesh, which it owns from now on. The helpers' caches must be empty.
+     *
+     * @param lost is called on the computing thread if the mesh breaks during a batch
+     */
+    public synchronized void use(Mesh mesh, Consumer<MeshException> lost) {
+        var mirrors = new HashMap<Integer, CacheMirror>();
+        for (int rank = 1; rank < deal.members(); rank++) {
+            if (mesh.has(rank)) {
+                mirrors.put(rank, new CacheMirror(new HeadPages(stage.interpreter().program, deal, rank)));
+            }
+        }
+        disband(team);
+        stage.cache().mirroredBy(List.copyOf(mirrors.values()));
+        team = new Team(mesh, mirrors, lost);
+        stage.ledBy(this);
+    }
+
+    /** Whether a stage's time says something about other machines, and not about this one alone. */
+    public static boolean isHelped(CompiledStage stage) {
+        GroupLeader leader = stage instanceof HostStage host ? host.leader() : null;
+        return leader != null && leader.team != null;
+    }
+
+    /** As {@link GroupSchedule#fingerprint}. */
+    public Hash256 schedule() {
+        return GroupSchedule.fingerprint(steps);
+    }
+
+    public CacheType cacheType() {
+        return stage.cache().shape().type();
+    }
+
+    /** Whether this helper is on a mesh that still works. */
+    public boolean isLinked(int rank) {
+        Team now = team;
+        return now != null && now.mesh().isOpen() && now.mirrors().containsKey(rank);
+    }
+
+    /** Closes the mesh. A batch that is under way goes on alone. */
+    public void disband() {
+        disband(team);
+    }
+
+    private synchronized void disband(@Nullable Team ended) {
+        if (ended == null) {
+            return;
+        }
+        ended.mesh().close();
+        if (team == ended) {
+            team = null;
+            latest = Division.alone(deal);
+            stage.cache().mirroredBy(List.of());
+        }
+    }
+
+    @Override
+    public void close() {
+        disband();
+        if (stage.leader() == this) {
+            stage.ledBy(null);
+        }
+    }
+
+    public GroupFigures figures() {
+        Division now = latest;
+        return new GroupFigures(
+                IntStream.range(0, deal.members()).mapToObj(now::share).toList(),
+                IntStream.range(0, deal.members()).mapToObj(tokens::get).toList(),
+                tokenTimes.median(),
+                exchangeTimes.median(),
+                (int) steps.stream().filter(Step.Exchange.class::isInstance).count(),
+                (int) Math.round(100 * gain));
+    }
+
+    void run(StageBatch batch) {
+        long begun = System.nanoTime();
+        int count = batch.tokenCount();
+        Balance balance = count <= MOST_DECODED ? decoding : prefill;
+        int size = count == 1 || count >= LEAST_COMPARED ? count : 0;
+        Team helpers = team;
+        Division division = Division.alone(deal);
+        if (helpers != null) {
+            try {
+                division = order(helpers, balance.divide(begun), batch);
+            } catch (MeshException lost) {
+                lose(helpers, lost);
+            }
+        }
+        latest = balance == decoding ? division : latest;
+        if (helpers == null || division.isAlone()) {
+            stage.runAlone(batch);
+            if (size > 0) {
+                balance.alone(System.nanoTime() - begun, size);
+            }
+        } else {
+            Balance.Sample sample = runTogether(helpers, division, batch, begun, size);
+            if (sample != null) {
+                balance.together(sample, System.nanoTime());
+                gain = decoding.gain();
+            }
+        }
+        tokens.addAndGet(0, count);
+    }
+
+    /** Brings the helpers' caches up to date, and starts the batch on those that are ready. Returns its division. */
+    private Division order(Team helpers, Division wished, StageBatch batch) {
+        Mesh mesh = helpers.mesh();
+        Division division = wished;
+        for (int rank = 1; rank < deal.members(); rank++) {
+            CacheMirror mirror = helpers.mirrors().get(rank);
+            boolean ready = false;
+            if (mirror != null) {
+                mirror.tell(outbox.clear());
+                ready = mesh.isDrained(rank) && wished.takesPart(rank) && mirror.catchUp(batch.slices(), outbox);
+                if (outbox.size() > 0) {
+                    mesh.send(rank, outbox.message());
+                }
+            }
+            division = ready ? division : division.without(rank);
+        }
+        for (Map.Entry<Integer, CacheMirror> helper : helpers.mirrors().entrySet()) {
+            if (division.takesPart(helper.getKey())) {
+                mesh.send(helper.getKey(), batchOrder(helper.getValue(), division, batch));
+            }
+        }
+        return division;
+    }
+
+    private ByteBuffer batchOrder(CacheMirror mirror, Division division, StageBatch batch) {
+        // Another thread may have forked a sequence meanwhile, whose pages this batch overwrites.
+        mirror.tell(outbox.clear());
+        outbox.putInt(Order.BATCH.ordinal());
+        division.used().forEach(outbox::putInt);
+        outbox.putInt(batch.slices().size());
+        for (StageBatch.Slice slice : batch.slices()) {
+            outbox.putLong(mirror.idOf((HostSequence) slice.sequence()))
+                    .putInt(slice.firstPosition())
+                    .putInt(slice.tokenCount());
+        }
+        outbox.putInt(batch.logitRows().length);
+        Arrays.stream(batch.logitRows()).forEach(outbox::putInt);
+        outbox.putInt(batch.finalStates() == null ? 0 : 1);
+        return outbox.putInt(Chunks.firstTokens(batch, stage.interpreter().program))
+                .message();
+    }
+
+    /** Returns null if the mesh broke. The batch is computed all the same. */
+    private Balance.@Nullable Sample runTogether(
+            Team helpers, Division division, StageBatch batch, long begun, int size) {
+        var program = stage.interpreter().program;
+        var pass = new GroupPass(steps, division, helpers.mesh(), outbox, size == 1 ? exchangeTimes::add : _ -> {});
+        parts.forEach(part -> {
+            part.ownBytes = 0;
+            part.allBytes = 0;
+        });
+        List<Long> memberNanos;
+        try {
+            pass.run(Chunks.of(batch, Chunks.firstTokens(batch, program), program), parts);
+            MeshException failure = pass.failure();
+            if (failure != null) {
+                throw failure;
+            }
+            memberNanos = awaitEnd(helpers, division, batch, pass);
+        } catch (MeshException lost) {
+            lose(helpers, lost);
+            return null;
+        } catch (RuntimeException | Error own) {
+            // The helpers are in the middle of this batch.
+            lose(helpers, new MeshException("a batch failed: " + own.getMessage(), own));
+            throw own;
+        }
+        long nanos = System.nanoTime() - begun;
+        if (size == 1) {
+            tokenTimes.add(nanos);
+        }
+        double all = parts.stream().mapToLong(part -> part.allBytes).sum();
+        double own = Math.max(1, parts.stream().mapToLong(part -> part.ownBytes).sum());
+        long alone = nanos - pass.exchangeNanos() + Math.round(pass.dividedNanos() * (all / own - 1));
+        return new Balance.Sample(division, memberNanos, nanos, alone, size);
+    }
+
+    /** Returns the time that each member has computed. */
+    private List<Long> awaitEnd(Team helpers, Division division, StageBatch batch, GroupPass pass) {
+        var nanos = new ArrayList<>(List.of(pass.dividedNanos()));
+        for (int rank = 1; rank < deal.members(); rank++) {
+            CacheMirror mirror = helpers.mirrors().get(rank);
+            if (mirror == null || !division.takesPart(rank)) {
+                nanos.add(0L);
+                continue;
+            }
+            ByteBuffer end = helpers.mesh().receive(rank, pass.patienceNanos(), () -> {});
+            if (end.remaining() != Long.BYTES) {
+                throw new MeshException("member " + rank + " did not end the batch");
+            }
+            nanos.add(end.getLong());
+            mirror.computed(batch.slices());
+            tokens.addAndGet(rank, batch.tokenCount());
+        }
+        return nanos;
+    }
+
+    private void lose(Team helpers, MeshException why) {
+        boolean current = team == helpers;
+        disband(helpers);
+        if (current) {
+            helpers.lost().accept(why);
+        }
+    }
+}

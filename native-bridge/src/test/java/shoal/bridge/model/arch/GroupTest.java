@@ -1,0 +1,328 @@
+package shoal.bridge.model.arch;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.SharedData;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.host.GroupHelper;
+import shoal.bridge.kernel.host.GroupLeader;
+import shoal.bridge.kernel.host.HeldRows;
+import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.bridge.model.Batch;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Stage;
+import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.TensorSource;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.group.Deal;
+
+/** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(300)
+class GroupTest {
+    private static final int CONTEXT = 256;
+    private static final boolean FULL = Boolean.getBoolean("shoal.full");
+
+    private final HostKernels cpu = cpu(1);
+
+    @TempDir
+    static Path folder;
+
+    private static HostKernels cpu(int threads) {
+        var settings = new KernelSettings(KernelSettings.CPU, threads);
+        return (HostKernels) KernelChoice.of(settings).provider().open(settings);
+    }
+
+    @AfterAll
+    void close() {
+        cpu.close();
+    }
+
+    private static ModelFile random(Recipe recipe, FileType type) throws IOException {
+        Path path = folder.resolve(recipe.name() + "-" + type + ".gguf");
+        if (!Files.exists(path)) {
+            RandomModel.write(recipe, type, true, 1, path, _ -> {});
+        }
+        return ModelFile.open(path);
+    }
+
+    private static List<Recipe> tiny() {
+        return Recipe.all().stream()
+                .filter(recipe -> recipe.name().endsWith("-tiny"))
+                .toList();
+    }
+
+    /** Shares that differ, so that heads and rows fall unevenly. */
+    private static Deal uneven(int members) {
+        return new Deal(IntStream.range(1, members)
+                .map(rank -> Deal.WHOLE * (rank % 2 == 0 ? 3 : 4) / (4 * members))
+                .mapToObj(share -> new Deal.Share(share, share + 16))
+                .toList());
+    }
+
+    /** Helpers on threads of their own, for one stage. */
+    private static final class Group implements AutoCloseable {
+        final GroupLeader leader;
+        final List<QueueMesh> meshes;
+        final List<Thread> threads = new ArrayList<>();
+        int losses;
+
+        Group(ModelFile file, Stage stage, StageSettings settings, Deal deal) {
+            leader = GroupLeader.of(stage.compiled(), deal, true);
+            meshes = QueueMesh.of(deal.members());
+            for (int rank = 1; rank < deal.members(); rank++) {
+                var source = new OwnRows(file);
+                StageProgram program = Architectures.program(source, stage.range(), settings);
+                GroupHelper helper = ((HostKernels) settings.kernels()).helper(program, deal, rank);
+                helper.rows().forEach(source::fill);
+                QueueMesh mesh = meshes.get(rank);
+                threads.add(
+                        Thread.ofPlatform().daemon().start(() -> helper.serve(mesh, stage.contextLength(), _ -> {})));
+            }
+            leader.use(meshes.getFirst(), _ -> losses++);
+        }
+
+        @Override
+        public void close() {
+            leader.close();
+            try {
+                for (Thread thread : threads) {
+                    thread.join();
+                }
+            } catch (InterruptedException interrupted) {
+                throw new IllegalStateException(interrupted);
+            }
+        }
+    }
+
+    /** A model whose matrices are zeros, but for the rows that are filled in. */
+    private static final class OwnRows implements TensorSource {
+        private final ModelFile file;
+        private final Map<TensorInfo, MemorySegment> copies = new IdentityHashMap<>();
+
+        OwnRows(ModelFile file) {
+            this.file = file;
+        }
+
+        @Override
+        public Gguf header() {
+            return file.header();
+        }
+
+        @Override
+        public MemorySegment tensor(TensorInfo tensor) {
+            return file.tensor(tensor);
+        }
+
+        @Override
+        public MemorySegment place(TensorInfo tensor) {
+            return copies.computeIfAbsent(tensor, _ -> Arena.ofAuto().allocate(tensor.sizeBytes(), 64));
+        }
+
+        void fill(HeldRows rows) {
+            copies.forEach((tensor, copy) -> {
+                long offset = rows.bytes().address() - copy.address();
+                if (offset >= 0 && offset < copy.byteSize()) {
+                    rows.bytes()
+                            .copyFrom(file.tensor(tensor)
+                                    .asSlice(offset, rows.bytes().byteSize()));
+                }
+            });
+        }
+    }
+
+    private static int[] tokens(int count, long seed) {
+        return new Random(seed).ints(count, 3, 200).toArray();
+    }
+
+    /**
+     * What a swarm asks of a stage: a prompt in two chunks, single tokens, guesses that are taken back, a shared beginning, two users in a
+     * batch, and a chunk without logits.
+     */
+    private static List<float[]> session(Chain chain) {
+        var all = new ArrayList<float[]>();
+        List<SequenceMemory> one = chain.open();
+        all.add(chain.run(Batch.Wanted.LAST, new Chain.Part(one, 0, tokens(97, 1), 20, 60)));
+        all.add(chain.run(Batch.Wanted.LAST, new Chain.Part(one, 97, tokens(1, 2))));
+        all.add(chain.run(Batch.Wanted.ALL, new Chain.Part(one, 98, tokens(3, 3), 99)));
+        all.add(chain.run(Batch.Wanted.LAST, new Chain.Part(one, 99, tokens(1, 4))));
+        List<SequenceMemory> other = chain.fork(one, 60);
+        all.add(chain.run(Batch.Wanted.NONE, new Chain.Part(other, 60, tokens(2, 5))));
+        all.add(chain.run(
+                Batch.Wanted.LAST, new Chain.Part(one, 100, tokens(1, 6)), new Chain.Part(other, 62, tokens(2, 7))));
+        one.forEach(SequenceMemory::close);
+        all.add(chain.run(Batch.Wanted.LAST, new Chain.Part(other, 64, tokens(1, 8))));
+        return all;
+    }
+
+    private static void assertSame(List<float[]> expected, List<float[]> found, String what) {
+        for (int i = 0; i < expected.size(); i++) {
+            assertArrayEquals(expected.get(i), found.get(i), what + ", batch " + i);
+        }
+    }
+
+    private static void compare(
+            ModelFile file, StageSettings settings, Function<Chain, List<float[]>> work, int... sizes) {
+        List<float[]> alone;
+        try (var chain = new Chain(file, settings)) {
+            alone = work.apply(chain);
+        }
+        for (int members : sizes) {
+            // Odd groups work within a pipeline.
+            int layers = Architectures.config(file.header()).layers();
+            try (var chain =
+                    new Chain(file, settings, members % 2 == 1 && layers > 1 ? new int[] {layers / 2} : new int[0])) {
+                List<Group> groups = chain.stages().stream()
+                        .map(stage -> new Group(file, stage, settings, uneven(members)))
+                        .toList();
+                assertSame(alone, work.apply(chain), members + " members");
+                for (Group group : groups) {
+                    assertEquals(0, group.losses);
+                    assertTrue(
+                            group.leader.figures().tokens().stream().allMatch(tokens -> tokens > 0),
+                            "a member sat out");
+                    group.close();
+                }
+            }
+        }
+    }
+
+    private StageSettings settings() {
+        return new StageSettings(cpu, CONTEXT, CacheType.F16);
+    }
+
+    @TestFactory
+    Stream<DynamicTest> everyFamilyGivesTheBitsOfOneProcess() {
+        return tiny().stream()
+                .map(recipe -> DynamicTest.dynamicTest(recipe.name(), () -> {
+                    try (ModelFile file = random(recipe, FileType.Q8_0)) {
+                        compare(file, settings(), GroupTest::session, 1, 2, 3, 4, 5);
+                    }
+                }));
+    }
+
+    @Test
+    void theRecipesCoverEveryArchitectureThatGenerates() {
+        Set<String> missing = new TreeSet<>(Architectures.names());
+        tiny().forEach(recipe -> missing.remove(recipe.family().architecture()));
+        assertEquals(Set.of("bert", "gemma-embedding", "nomic-bert"), missing);
+    }
+
+    @TestFactory
+    Stream<DynamicTest> encodersGiveTheBitsOfOneProcess() {
+        return Stream.of("bert", "gemma-embedding", "nomic-bert")
+                .map(name -> DynamicTest.dynamicTest(name, () -> {
+                    try (ModelFile file = ModelFile.open(SharedData.file("testdata/embeddings/" + name + ".gguf"))) {
+                        compare(file, settings(), chain -> List.of(chain.logits(tokens(20, 1))), 1, 2, 3, 4, 5);
+                    }
+                }));
+    }
+
+    /** These have the variants that no recipe makes, such as draft blocks and shared caches. */
+    @TestFactory
+    Stream<DynamicTest> theReferenceModelsGiveTheBitsOfOneProcess() {
+        return Stream.of("testdata/arch/", "testdata/arch-2026/")
+                .flatMap(from -> SharedData.json(from + "references.json")
+                        .get("models")
+                        .valueStream()
+                        .map(model -> from + model.get("file").asString()))
+                .distinct()
+                .filter(name -> FULL || name.matches(".*(e2b|nextn|longrope|kimi).*"))
+                .map(name -> DynamicTest.dynamicTest(name, () -> {
+                    try (ModelFile file = ModelFile.open(SharedData.file(name))) {
+                        compare(file, settings(), GroupTest::session, 2, 3);
+                    }
+                }));
+    }
+
+    /** Only matrices of 512 rows and more send their activations in 8 bits. */
+    @TestFactory
+    Stream<DynamicTest> packedActivationsAndSeveralThreadsChangeNoBit() {
+        var wide = new Recipe("wide", Recipe.Family.LLAMA, 2, 512, 8, 4, 64, 768, 512, CONTEXT, 10_000, 0, 0, 0, true);
+        return Stream.of(FileType.Q4_K_M, FileType.Q8_0)
+                .map(type -> DynamicTest.dynamicTest(type.toString(), () -> {
+                    try (ModelFile file = random(wide, type);
+                            HostKernels two = cpu(2)) {
+                        compare(file, new StageSettings(two, CONTEXT, CacheType.Q8_0), GroupTest::session, 3);
+                    }
+                }));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aHelperMayDieAtEveryMessage() {
+        return (FULL ? tiny().stream().map(Recipe::name) : Stream.of("llama-tiny", "qwen35moe-tiny"))
+                .map(name -> DynamicTest.dynamicTest(name, () -> {
+                    try (ModelFile file = random(Recipe.of(name), FileType.Q8_0);
+                            var chain = new Chain(file, settings())) {
+                        Function<Chain, List<float[]>> work = each -> {
+                            List<SequenceMemory> one = each.open();
+                            return List.of(
+                                    each.run(Batch.Wanted.LAST, new Chain.Part(one, 0, tokens(96, 1))),
+                                    each.run(Batch.Wanted.LAST, new Chain.Part(one, 96, tokens(1, 2))));
+                        };
+                        List<float[]> alone = work.apply(chain);
+                        boolean died = true;
+                        for (int message = 0; died; message++) {
+                            try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
+                                QueueMesh victim = group.meshes.get(1 + message % 2);
+                                victim.dieAt(message);
+                                assertSame(alone, work.apply(chain), "death at message " + message);
+                                died = group.losses > 0;
+                                assertEquals(died, !group.leader.isLinked(1));
+                                assertTrue(died || message >= victim.sent() && message > 20, "it ended at " + message);
+                            }
+                        }
+                    }
+                }));
+    }
+
+    @Test
+    void helpersThatComeInTheMiddleOfAnAnswerGetTheirHeadsFromTheLeader() throws IOException {
+        try (ModelFile file = random(Recipe.of("llama-tiny"), FileType.Q8_0);
+                var chain = new Chain(file, settings())) {
+            List<SequenceMemory> one = chain.open();
+            List<SequenceMemory> same = chain.open();
+            chain.run(Batch.Wanted.NONE, new Chain.Part(one, 0, tokens(41, 1)), new Chain.Part(same, 0, tokens(41, 1)));
+            float[] alone = chain.run(Batch.Wanted.LAST, new Chain.Part(same, 41, tokens(1, 2)));
+            try (var group = new Group(file, chain.last(), settings(), Deal.even(2))) {
+                assertArrayEquals(alone, chain.run(Batch.Wanted.LAST, new Chain.Part(one, 41, tokens(1, 2))));
+                assertEquals(List.of(1L, 1L), group.leader.figures().tokens());
+                assertEquals(
+                        4 * chain.last().range().count() + 3,
+                        group.leader.figures().exchanges());
+            }
+        }
+    }
+}
