@@ -59,6 +59,7 @@ class HouseTest {
             "verticles.shardloader",
             "verticles.inferencestage",
             "verticles.holders",
+            "verticles.group",
             "verticles.command",
             "verticles.guard",
             "verticles.fileserver",
@@ -85,6 +86,15 @@ class HouseTest {
         }
         may("verticles.cli.model", "bridge.expert", "codec.expert");
         may("codec.wake", "codec.base");
+        may("codec.group", "codec.base", "codec.wire");
+        may("bridge.kernel.group", "bridge.kernel", "codec.base", "codec.gguf", "codec.group");
+        may("bridge.kernel.host", "bridge.kernel.group", "codec.group");
+        may("bridge.kernel.vector", "bridge.kernel.group");
+        may("verticles.mesh", "bridge.kernel.group", "codec.base", "codec.group");
+        may("verticles.group", "bridge.kernel", "bridge.kernel.group", "bridge.kernel.host", "bridge.model");
+        may("verticles.group", "bridge.model.arch", "codec.group", "codec.metainfo", "verticles.mesh");
+        may("verticles.inferencestage", "bridge.kernel.host");
+        may("verticles.coordinator", "codec.group");
         may("codec.prefix", "codec.base", "codec.metainfo", "codec.wire");
         may("bridge.prefix", "bridge.kernel", "bridge.kernel.host", "bridge.model", "codec.base", "codec.prefix");
         may("verticles.prefix", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.prefix");

@@ -25,7 +25,9 @@ public enum Feature {
     /** The sender takes {@link StreamKind#AUDIT}; a coordinator also gives receipts. */
     AUDIT(null),
     /** The sender accepts {@link Frame.ExportSpans} and {@link Frame.DoorTrace}, whether or not it exports traces. */
-    TRACES(null);
+    TRACES(null),
+    /** The sender knows {@link StreamKind#GROUP}; it may still refuse such streams. */
+    GROUPS(null);
 
     private final @Nullable StreamKind stream;
 

@@ -1488,6 +1488,22 @@ public sealed interface Frame {
         }
     }
 
+    // ------------------------------------------------------------------------------------------------ GROUP
+
+    /** A question or an answer that sets up tensor parallelism, as {@code shoal.codec.group.GroupCodec} writes it. */
+    record Group(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 1 << 20;
+
+        public Group {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
+        }
+
+        @Override
+        public FrameType type() {
+            return FrameType.GROUP;
+        }
+    }
+
     // ------------------------------------------------------------------------------------------------ AUDIT
 
     /** A question or an answer about a stage's work, as {@code shoal.codec.audit.AuditCodec} writes it. */

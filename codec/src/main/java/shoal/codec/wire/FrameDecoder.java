@@ -457,6 +457,7 @@ public final class FrameDecoder {
             case WAKE_OFFER -> readWakeOffer(c);
             case WAKE_NEIGHBOUR -> new Frame.WakeNeighbour(readWakeOffer(c));
             case WAKE_DONE -> new Frame.WakeDone(readFlag(c, "succeeded"));
+            case GROUP -> new Frame.Group(c.readSlice("message", c.remaining()));
             case PREFIX -> new Frame.Prefix(c.readSlice("message", c.remaining()));
             case PREFILL -> new Frame.Prefill(c.readSlice("message", c.remaining()));
             case NEED_NODES -> new Frame.NeedNodes();

@@ -56,6 +56,7 @@ public final class FrameEncoder {
             case Frame.PictureRows rows -> rows.values();
             case Frame.DoorBytes more -> more.bytes();
             case Frame.Audit audit -> audit.message();
+            case Frame.Group group -> group.message();
             default -> null;
         };
     }
@@ -318,7 +319,7 @@ public final class FrameEncoder {
             case Frame.WakeOffer f -> putWakeOffer(w, f);
             case Frame.WakeNeighbour f -> putWakeOffer(w, f.sleeper());
             case Frame.WakeDone f -> w.putByte(f.succeeded() ? 1 : 0);
-            case Frame.Prefix _, Frame.Prefill _ -> {}
+            case Frame.Prefix _, Frame.Prefill _, Frame.Group _ -> {}
             case Frame.WakingNodes f -> w.putText(f.reason());
             case Frame.DialBack f -> putEndpoint(w, f.address());
             case Frame.DialedBack f -> putEndpoint(w.putText(f.failure()), f.bus());

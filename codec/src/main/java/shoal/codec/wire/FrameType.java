@@ -123,6 +123,7 @@ public enum FrameType {
 
     PREFIX(0xf0, StreamKind.PREFIX, Frame.Prefix.MAX_BYTES),
     PREFILL(0xf1, StreamKind.PREFILL, Frame.Prefill.MAX_BYTES),
+    GROUP(0xf8, StreamKind.GROUP, Frame.Group.MAX_BYTES),
 
     ENCODE_PICTURE(0x90, StreamKind.PICTURE, Frame.EncodePicture.MAX_BYTES + 512),
     PICTURE_VECTORS(0x91, StreamKind.PICTURE, Frame.PictureVectors.MAX_BYTES);

@@ -29,7 +29,7 @@ public enum Right {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, EXPERTS, PUSH -> FILES;
             case PREFILL, GENERATE, DOOR, WAKE -> ASK;
-            case STAGE, COMMAND -> COMPUTE;
+            case STAGE, COMMAND, GROUP -> COMPUTE;
             case PREFIX, WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
         };
     }
@@ -41,7 +41,7 @@ public enum Right {
             case DHT, PIECES, EXPERTS, PUSH, REACH -> FILES;
             case PREFIX -> COMPUTE;
             case PREFILL -> ASK; // A machine that only asks passes the question on.
-            case STAGE, COMMAND, WATCH, PICTURE, WAKE, AUDIT -> COMPUTE;
+            case STAGE, COMMAND, WATCH, PICTURE, WAKE, AUDIT, GROUP -> COMPUTE;
             case GENERATE, DOOR, JOURNAL -> COORDINATE;
         };
     }

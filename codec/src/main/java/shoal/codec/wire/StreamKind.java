@@ -41,7 +41,9 @@ public enum StreamKind {
     /** A coordinator has stages sign their work and other nodes recompute it; one question a stream. */
     AUDIT(17),
     /** A machine has another one read a prompt, and gets its keys and values. */
-    PREFILL(18);
+    PREFILL(18),
+    /** A coordinator forms tensor-parallel groups, and their leaders invite the helpers; one question a stream. */
+    GROUP(19);
 
     private final int number;
 

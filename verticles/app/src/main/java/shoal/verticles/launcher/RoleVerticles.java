@@ -30,6 +30,8 @@ import shoal.verticles.coordinator.CoordinatorVerticle;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.fileserver.FileServerVerticle;
+import shoal.verticles.group.GroupHost;
+import shoal.verticles.group.GroupVerticle;
 import shoal.verticles.guard.GuardVerticle;
 import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
@@ -111,6 +113,8 @@ record RoleVerticles(
             all.add(new PrefixVerticle(computing, bus, profile, files));
             all.add(quic.beside(new InferenceStageVerticle(computing, bus, profile, stages).tracedBy(tracer)));
             all.add(new ShardLoaderVerticle(quic, bus, profile, files, stages.experts()));
+            all.add(new GroupVerticle(
+                    quic, bus, profile, files, new GroupHost(stages.kernels(), stages::findOpen, stages::helped)));
             all.add(new ProjectorVerticle(computing, bus, profile, files));
         }
         all.add(new CommandVerticle(quic, bus, profile, role, files, machine(), software));

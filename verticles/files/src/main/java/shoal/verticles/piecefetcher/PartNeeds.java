@@ -36,6 +36,7 @@ final class PartNeeds {
         return switch (part) {
             case Local.Part.Whole _, Local.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
             case Local.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
+            case Local.Part.Ranges(var ranges) -> new Need(StoredFile.covering(pieces, ranges), true);
             case Local.Part.Header() -> ofModel(file, pieces, model -> List.of(LayerBytes.header(model)));
             case Local.Part.Layers(var layers) ->
                 ofModel(file, pieces, model -> LayerBytes.of(model, pieces.length(), layers));

@@ -129,6 +129,9 @@ public sealed interface Local {
         /** The header and some layers of a mixture without their routed experts. */
         record Trunk(LayerRange layers) implements Part {}
 
+        /** Just these bytes, such as a helper's rows. */
+        record Ranges(List<ByteRange> ranges) implements Part {}
+
         /** The trunk and a share of its experts, in the background: the fetch pauses while a stage waits for another part. */
         record Experts(LayerRange layers, ExpertShare share) implements Part {}
     }

@@ -240,7 +240,8 @@ public record Profile(
             long copyBytes,
             long expertBytes,
             @Nullable String holdExperts,
-            String remoteExperts) {
+            String remoteExperts,
+            int groupPort) {
         /** Null if the coordinator decides. @throws ProfileException if it names no experts */
         public @Nullable ExpertShare heldExperts() {
             try {
@@ -270,6 +271,7 @@ public record Profile(
             int queue,
             @Nullable Integer placedFor,
             String placeBy,
+            String groups,
             boolean spares,
             boolean standby,
             int warmUpSeconds,

@@ -262,6 +262,9 @@ final class Greeting {
         if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
             features.add(Feature.AUDIT.text());
         }
+        if (settings.role() == Role.NODE) {
+            features.add(Feature.GROUPS.text());
+        }
         if (guest) {
             features.add(Feature.GUEST.text());
         }

@@ -47,6 +47,8 @@ import shoal.verticles.peer.Peers;
 final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(UpkeepDriver.class);
 
+    private static final long GROUPS_MILLIS = 5_000;
+
     private final Vertx vertx;
     private final Context context;
     private final CommandBus bus;
@@ -59,6 +61,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     private final Audits audits;
     private final Placing placing;
     private final ExpertOrders expertOrders;
+    private final Groups groups;
     private final WarmUp warmUp;
     private final Upkeep upkeep;
     private final MachineDriver<UpkeepInput, UpkeepEffect> driver;
@@ -97,6 +100,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         generations.auditWith(audits);
         members.bar(audits.liars()::isBarred);
         loading = new Loading(endpoint, bus, commands, members, finder);
+        groups = new Groups(endpoint, members, new GroupChoice(profile), this::model, this::accepting);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 
@@ -104,6 +108,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     void start() {
         audits.start().onComplete(_ -> members.start());
         loading.start();
+        vertx.setPeriodic(GROUPS_MILLIS, _ -> groups.review());
         bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
     }
 
@@ -163,6 +168,10 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     Audits audits() {
         return audits;
+    }
+
+    Groups groups() {
+        return groups;
     }
 
     Members members() {
@@ -234,6 +243,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         Result.Capabilities known = members.get(node);
         if (known != null && !watch.isLost(node)) {
             feed(new UpkeepInput.Came(member(known)));
+            groups.review();
             if (watch.availability(node) != Availability.WORKING) {
                 feed(new UpkeepInput.WantsToLeave(node));
             }
@@ -259,6 +269,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         members.gone(node);
         expertOrders.forget(node);
         commands.lost(node);
+        groups.review();
     }
 
     @Override
@@ -445,6 +456,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
             planned.holders().get(shard).stream().skip(1).forEach(node -> spares.add(new Local.StageOf(node, layers)));
         }
         bus.tell(Addresses.SWARM_READY, new Local.SwarmReady(known.name(), stages, spares));
+        groups.review();
         if (generations.runThrough(known, through)) {
             generations.tellPlaced(known); // Its listeners could not count on the pipeline before.
         } else {

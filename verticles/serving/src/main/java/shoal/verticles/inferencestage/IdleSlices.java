@@ -61,7 +61,10 @@ final class IdleSlices {
 
     private void look() {
         long now = System.nanoTime();
-        if (working > 0 || now - workedNanos < QUIET_NANOS || !host.hasStages()) {
+        if (working > 0
+                || now - workedNanos < QUIET_NANOS
+                || now - host.helpedNanos() < QUIET_NANOS
+                || !host.hasStages()) {
             return;
         }
         if (now - nextNanos >= 0) {

@@ -22,6 +22,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -76,6 +77,7 @@ public final class StageHost implements AutoCloseable {
     /** Stages of which the first layers are here. Replaced, never changed. */
     private volatile List<Open> arriving = List.of();
 
+    private volatile long helpedNanos = System.nanoTime();
     private long reservedBytes; // of stages that are being opened
     private boolean closed;
 
@@ -219,6 +221,25 @@ public final class StageHost implements AutoCloseable {
         return ManagementFactory.getOperatingSystemMXBean() instanceof com.sun.management.OperatingSystemMXBean system
                 ? system.getTotalMemorySize()
                 : Runtime.getRuntime().maxMemory();
+    }
+
+    public Kernels kernels() {
+        return kernels;
+    }
+
+    /** As {@link #find}, but only once all its layers are here. It does not block. */
+    public @Nullable Stage findOpen(Hash256 hash, LayerRange layers) {
+        Stage found = find(hash, layers);
+        return found != null && isOpen(found) ? found : null;
+    }
+
+    /** The node has just computed rows for another node's stage. */
+    public void helped() {
+        helpedNanos = System.nanoTime();
+    }
+
+    long helpedNanos() {
+        return helpedNanos;
     }
 
     public String kernelsName() {
@@ -560,7 +581,7 @@ public final class StageHost implements AutoCloseable {
 
     private void note(Open of, long tokenNanos) {
         SpeedBook book = speeds;
-        if (book != null) {
+        if (book != null && !GroupLeader.isHelped(of.stage().compiled())) {
             book.measured(of.kind(), of.tokenBytes() * 1e9 / Math.max(1, tokenNanos), System.nanoTime());
         }
     }

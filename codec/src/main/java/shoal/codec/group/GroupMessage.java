@@ -1,0 +1,99 @@
+package shoal.codec.group;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+
+/** The questions and answers that set up groups. They travel over QUIC, one question a stream. */
+public sealed interface GroupMessage {
+    int MAX_GROUPS = 256;
+    int MAX_TEXT_BYTES = 2048;
+
+    /** A coordinator lists all of its groups that a node belongs to. This replaces its earlier orders, and is answered by a {@link Report}. */
+    record Orders(List<Assignment> groups) implements GroupMessage {
+        public Orders {
+            groups = List.copyOf(groups);
+            Bounds.requireRange("groups", groups.size(), 0, MAX_GROUPS);
+        }
+    }
+
+    /**
+     * What a node can do in groups, and how its groups are.
+     *
+     * @param leads whether its own stages can have helpers
+     * @param exact whether it computes rows in the CPU's order of sums
+     * @param threads that it computes with
+     * @param groups in the order of the {@link Orders}
+     */
+    record Report(boolean leads, boolean helps, boolean exact, int threads, List<Standing> groups)
+            implements GroupMessage {
+        public Report {
+            groups = List.copyOf(groups);
+            Bounds.requireRange("groups", groups.size(), 0, MAX_GROUPS);
+        }
+    }
+
+    /**
+     * One member's view of a group.
+     *
+     * @param trouble why this member, or for a leader one of its helpers, does not take part; empty if all is well
+     * @param tokens that this member has computed its part of, by its own count
+     * @param figures null from a helper
+     */
+    record Standing(String trouble, long tokens, @Nullable GroupFigures figures) {
+        public Standing {
+            Bounds.requireText("trouble", trouble, MAX_TEXT_BYTES);
+        }
+    }
+
+    /**
+     * A leader asks a helper to a new mesh. The answer is {@link Listening}.
+     *
+     * @param cacheType as in profiles
+     * @param schedule a hash of the leader's steps and order of sums, which the helper's must match
+     * @param key encrypts this one mesh
+     */
+    record Invite(
+            Hash256 file,
+            LayerRange layers,
+            Deal deal,
+            int rank,
+            int contextLength,
+            String cacheType,
+            Hash256 schedule,
+            Hash256 key)
+            implements GroupMessage {
+        public Invite {
+            Bounds.requireRange("rank", rank, 1, deal.members() - 1);
+            Bounds.requireRange("context length", contextLength, 1, Integer.MAX_VALUE / 2);
+        }
+
+        @Override
+        public String toString() {
+            return "an invitation for layers " + layers;
+        }
+    }
+
+    record Listening(int port) implements GroupMessage {
+        public Listening {
+            Bounds.requireRange("port", port, 1, 65_535);
+        }
+    }
+
+    /**
+     * A leader has a helper connect to the others. The answer is {@link Linked}.
+     *
+     * @param ports of the helpers, in the order of the deal; 0 for one that is not in this mesh
+     */
+    record Link(Hash256 file, LayerRange layers, List<Integer> ports) implements GroupMessage {
+        public Link {
+            ports = List.copyOf(ports);
+            Bounds.requireRange("ports", ports.size(), 1, Deal.MAX_HELPERS);
+            ports.forEach(port -> Bounds.requireRange("port", port, 0, 65_535));
+        }
+    }
+
+    record Linked() implements GroupMessage {}
+}

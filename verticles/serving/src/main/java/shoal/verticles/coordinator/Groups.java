@@ -1,0 +1,172 @@
+package shoal.verticles.coordinator;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Gives the stages of the serving pipeline their helpers. Groups lie on top of the placement and change nothing in it, so no request waits
+ * for them. One event loop.
+ */
+final class Groups {
+    private static final Logger LOG = LoggerFactory.getLogger(Groups.class);
+    private static final Duration ANSWER = Duration.ofSeconds(5);
+
+    /** A group, and the last word of those of its members that have answered. */
+    record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {}
+
+    private final Peers endpoint;
+    private final Members members;
+    private final GroupChoice choice;
+    private final Supplier<@Nullable Model> model;
+    private final Supplier<@Nullable Pipeline> pipeline;
+    private final Map<NodeId, GroupMessage.Report> reports = new HashMap<>();
+    private List<Formed> formed = List.of();
+    private List<Assignment> ordered = List.of();
+
+    /** Rounds of orders follow each other, so that an older one cannot overtake. */
+    private Future<?> round = Future.succeededFuture();
+
+    private boolean due;
+
+    /** @param pipeline gives the one that takes requests, or null */
+    Groups(
+            Peers endpoint,
+            Members members,
+            GroupChoice choice,
+            Supplier<@Nullable Model> model,
+            Supplier<@Nullable Pipeline> pipeline) {
+        this.endpoint = endpoint;
+        this.members = members;
+        this.choice = choice;
+        this.model = model;
+        this.pipeline = pipeline;
+    }
+
+    /** The groups as of the last round. */
+    List<Formed> formed() {
+        return formed;
+    }
+
+    /** Repeats the orders, and so has the nodes report. The future never fails. */
+    Future<List<Formed>> refresh() {
+        round = round.transform(_ -> tell());
+        return round.transform(_ -> Future.succeededFuture(formed));
+    }
+
+    /** Plans anew, because nodes or the pipeline have changed, or because time has passed. */
+    void review() {
+        if (due || choice.isOff()) {
+            return;
+        }
+        due = true;
+        round = round.transform(_ -> {
+                    due = false;
+                    return tell();
+                })
+                .compose(_ -> choose())
+                .compose(chosen -> {
+                    if (chosen.equals(ordered)) {
+                        return Future.succeededFuture();
+                    }
+                    log(chosen);
+                    ordered = chosen;
+                    return tell();
+                })
+                .onFailure(failure -> LOG.warn("groups stay as they are: {}", failure.toString()));
+    }
+
+    private Future<List<Assignment>> choose() {
+        Model known = model.get();
+        Pipeline through = pipeline.get();
+        return known == null || through == null
+                ? Future.succeededFuture(List.of())
+                : choice.choose(known, through, members.working(), Map.copyOf(reports), formed);
+    }
+
+    private void log(List<Assignment> chosen) {
+        for (Assignment group : chosen) {
+            if (!ordered.contains(group)) {
+                LOG.info(
+                        "layers {} are computed together by {}",
+                        group.layers(),
+                        group.members().stream()
+                                .map(member -> member.id().toShortHex())
+                                .collect(Collectors.joining(", ")));
+            }
+        }
+        for (Assignment group : ordered) {
+            if (chosen.stream().noneMatch(other -> other.layers().equals(group.layers()))) {
+                LOG.info("layers {} have no helpers any more", group.layers());
+            }
+        }
+    }
+
+    private Future<?> tell() {
+        List<Assignment> groups = ordered;
+        var answers = new HashMap<NodeId, GroupMessage.Report>();
+        var asked = new ArrayList<Future<?>>();
+        // A coordinator that stands by has no pipeline, and must not disturb the nodes.
+        for (NodeId node :
+                groups.isEmpty() && pipeline.get() == null && formed.isEmpty() ? List.<NodeId>of() : members.ids()) {
+            Result.Capabilities known = Objects.requireNonNull(members.get(node));
+            asked.add(tell(known.contact(), groupsOf(node, groups))
+                    .onSuccess(report -> answers.put(node, report))
+                    .onFailure(failure ->
+                            LOG.debug("node {} takes no part in groups: {}", node.toShortHex(), failure.getMessage())));
+        }
+        return Future.join(asked).otherwiseEmpty().andThen(_ -> {
+            reports.keySet().retainAll(members.ids());
+            reports.putAll(answers);
+            formed = groups.stream()
+                    .map(group -> new Formed(group, standings(group, groups, answers)))
+                    .toList();
+        });
+    }
+
+    private Future<GroupMessage.Report> tell(Contact node, List<Assignment> groups) {
+        return endpoint.connect(node)
+                .compose(peer -> peer.has(Feature.GROUPS)
+                        ? peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(groups)), ANSWER)
+                        : Future.failedFuture("it is too old"))
+                .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
+                .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Report report
+                                && report.groups().size() == groups.size()
+                        ? Future.succeededFuture(report)
+                        : Future.failedFuture("it answered another question"));
+    }
+
+    private static List<Assignment> groupsOf(NodeId node, List<Assignment> all) {
+        return all.stream().filter(group -> group.rankOf(node) >= 0).toList();
+    }
+
+    private static Map<NodeId, GroupMessage.Standing> standings(
+            Assignment group, List<Assignment> all, Map<NodeId, GroupMessage.Report> answers) {
+        var standings = new HashMap<NodeId, GroupMessage.Standing>();
+        answers.forEach((node, report) -> {
+            if (group.rankOf(node) >= 0) {
+                standings.put(node, report.groups().get(groupsOf(node, all).indexOf(group)));
+            }
+        });
+        return Map.copyOf(standings);
+    }
+}

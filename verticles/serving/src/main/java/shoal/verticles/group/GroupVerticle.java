@@ -1,0 +1,184 @@
+package shoal.verticles.group;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.host.HostKernels;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupFigures;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Profile;
+import shoal.verticles.mesh.MeshPort;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.store.ShardStore;
+
+/** Keeps this node in the groups that coordinators have ordered. An order ends with the coordinator's connection. */
+public final class GroupVerticle extends VerticleBase {
+    static final String NO_ORDERS = "it has no such orders yet";
+
+    private static final long TEND_MILLIS = 500;
+
+    private final Peers peers;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ShardStore store;
+    private final GroupHost host;
+    private final Map<NodeId, List<Assignment>> orders = new HashMap<>();
+    private final Map<Assignment, Membership> memberships = new HashMap<>();
+    private Surroundings around;
+
+    @SuppressWarnings("NullAway.Init") // the surroundings need the verticle's context
+    public GroupVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, GroupHost host) {
+        this.peers = peers;
+        this.bus = bus;
+        this.profile = profile;
+        this.store = store;
+        this.host = host;
+    }
+
+    @Override
+    public Future<?> start() {
+        var port = new MeshPort(
+                new Endpoint(profile.quic().host(), profile.compute().groupPort()));
+        around = new Surroundings(context, peers, bus, store, host, port);
+        peers.onStream(StreamKind.GROUP, this::serve);
+        peers.onPeerLost(this::lost);
+        vertx.setPeriodic(TEND_MILLIS, _ -> memberships.values().forEach(Membership::tend));
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        orders.clear();
+        follow();
+        around.port().close();
+        return Future.succeededFuture();
+    }
+
+    private void lost(PeerConnection peer) {
+        orders.remove(peer.id());
+        follow();
+        memberships.forEach((group, membership) -> {
+            if (membership instanceof Helping helping && group.leader().equals(peer.id())) {
+                helping.leave();
+            }
+        });
+    }
+
+    private void serve(FrameStream stream) {
+        var asked = new AtomicBoolean();
+        stream.onFrame(frame -> {
+            if (asked.getAndSet(true)) {
+                stream.reset();
+                return;
+            }
+            Future.succeededFuture()
+                    .compose(_ -> answer(stream.peer(), GroupCodec.read(frame)))
+                    .onSuccess(reply -> stream.send(GroupCodec.write(reply)).onComplete(_ -> stream.end()))
+                    .onFailure(failure -> stream.refuse(ErrorCode.NOT_FOUND, String.valueOf(failure.getMessage())));
+        });
+    }
+
+    private Future<GroupMessage> answer(PeerConnection from, GroupMessage question) {
+        return switch (question) {
+            case GroupMessage.Orders(List<Assignment> groups) -> Future.succeededFuture(obey(from, groups));
+            case GroupMessage.Invite invite ->
+                helping(from, invite.file(), invite.layers()).invite(invite);
+            case GroupMessage.Link link ->
+                helping(from, link.file(), link.layers()).link(link);
+            case GroupMessage.Report _, GroupMessage.Listening _, GroupMessage.Linked _ ->
+                throw new MalformedException("an answer came where a question belongs");
+        };
+    }
+
+    private GroupMessage.Report obey(PeerConnection from, List<Assignment> groups) {
+        if (!from.isCoordinatorOf(profile.cluster().name())) {
+            throw new MalformedException("only a coordinator of this cluster may form groups");
+        }
+        for (Assignment group : groups) {
+            int rank = group.rankOf(peers.nodeId());
+            if (rank < 0 || rank > 0 && !helps()) {
+                throw new MalformedException("this node cannot be a member of the group of layers " + group.layers());
+            }
+            // A coordinator that has taken over may come before the loss of the earlier one is noticed.
+            orders.replaceAll((_, earlier) -> earlier.stream()
+                    .filter(other -> !other.file().equals(group.file())
+                            || !other.layers().equals(group.layers()))
+                    .toList());
+        }
+        orders.put(from.id(), groups);
+        follow();
+        return new GroupMessage.Report(
+                host.kernels() instanceof HostKernels,
+                helps(),
+                host.kernels().keepsSumOrder(),
+                profile.compute().threadCount(),
+                groups.stream()
+                        .map(group ->
+                                memberships.computeIfAbsent(group, this::join).standing())
+                        .toList());
+    }
+
+    /** A node that is pinned to a shard, or whose memory is for experts, has been given another job. */
+    private boolean helps() {
+        return host.kernels() instanceof HostKernels
+                && profile.torrent().enabled()
+                && profile.shard().id() == null
+                && profile.compute().holdExperts() == null
+                && profile.compute().expertBytes() == 0;
+    }
+
+    /** Leaves the groups that no order names any more. */
+    private void follow() {
+        memberships.entrySet().removeIf(each -> {
+            boolean over = orders.values().stream().noneMatch(groups -> groups.contains(each.getKey()));
+            if (over) {
+                each.getValue().end();
+            }
+            return over;
+        });
+    }
+
+    private Membership join(Assignment group) {
+        int rank = group.rankOf(peers.nodeId());
+        Membership joined =
+                rank == 0 ? new Leading(around, group) : new Helping(around, group, rank, (HostKernels) host.kernels());
+        joined.tend();
+        return joined;
+    }
+
+    /** Only the leader that a coordinator has named may invite this node. */
+    private Helping helping(PeerConnection from, Hash256 file, LayerRange layers) {
+        for (Map.Entry<Assignment, Membership> each : memberships.entrySet()) {
+            Assignment group = each.getKey();
+            if (each.getValue() instanceof Helping helping
+                    && group.leader().equals(from.id())
+                    && group.file().equals(file)
+                    && group.layers().equals(layers)) {
+                return helping;
+            }
+        }
+        throw new CommandException(NO_ORDERS);
+    }
+
+    static GroupMessage.Standing standing(String trouble, long tokens, @Nullable GroupFigures figures) {
+        return new GroupMessage.Standing(Bounds.abridge(trouble, GroupMessage.MAX_TEXT_BYTES / 4), tokens, figures);
+    }
+}

@@ -1,0 +1,150 @@
+package shoal.verticles.group;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionException;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.host.GroupHelper;
+import shoal.bridge.kernel.host.HeldRows;
+import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.model.ArrivingBytes;
+import shoal.bridge.model.ArrivingModel;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Presence;
+import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.base.ByteRange;
+import shoal.codec.group.Assignment;
+import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.store.StoredFile;
+
+/**
+ * A model's file, of which a helper has fetched only the header, the vectors and its own rows. It stays in the store until this is closed. All
+ * methods block.
+ */
+final class HeldFile implements ArrivingBytes, AutoCloseable {
+    private final Surroundings around;
+    private final Assignment group;
+    private final int rank;
+    private final HostKernels kernels;
+    private final BooleanSupplier unwanted;
+    private final String holder = "rows of a group " + Integer.toHexString(System.identityHashCode(this));
+    private final ModelFile file;
+
+    /** While this is set, ranges are only noted, so that all rows take one fetch. */
+    private @Nullable List<ByteRange> noted;
+
+    private volatile boolean complete;
+
+    /** @param unwanted ends the work between two fetches */
+    HeldFile(Surroundings around, Assignment group, int rank, HostKernels kernels, BooleanSupplier unwanted)
+            throws IOException {
+        this.around = around;
+        this.group = group;
+        this.rank = rank;
+        this.kernels = kernels;
+        this.unwanted = unwanted;
+        if (stored().filter(StoredFile::isWhole).isEmpty()) {
+            fetch(new Local.Part.Header());
+        }
+        file = ModelFile.openSparse(
+                stored().orElseThrow(() -> new IOException(group.name() + " is not in this node's store"))
+                        .path(),
+                Presence.ALL);
+        try {
+            around.store().hold(group.file(), holder);
+            fetchRows();
+        } catch (IOException | RuntimeException failure) {
+            close();
+            throw failure;
+        }
+    }
+
+    private Optional<StoredFile> stored() {
+        return around.store().find(group.file());
+    }
+
+    private void fetchRows() {
+        List<HeldRows> rows = helper(1, CacheType.F32).rows();
+        var ranges = new ArrayList<ByteRange>();
+        noted = ranges;
+        rows.forEach(HeldRows::await);
+        noted = null;
+        await(ranges);
+        // The leader would take a helper that waits for its disk for a lost one.
+        rows.forEach(each -> each.bytes().load());
+        complete = true;
+    }
+
+    /** A helper with an empty cache. Its rows do not depend on the two settings. */
+    GroupHelper helper(int contextLength, CacheType cacheType) {
+        var source = new ArrivingModel(file, this, true);
+        StageProgram program =
+                Architectures.program(source, group.layers(), new StageSettings(kernels, contextLength, cacheType));
+        source.readVectors(group.layers().last());
+        return kernels.helper(program, group.deal(), rank);
+    }
+
+    /** The helper reads nothing else, so for it the file is whole. */
+    @Override
+    public boolean isWhole() {
+        return complete;
+    }
+
+    @Override
+    public boolean holds(long offset, long size) {
+        return stored().filter(here -> here.holds(offset, size)).isPresent();
+    }
+
+    @Override
+    public void await(List<ByteRange> ranges) {
+        if (noted != null) {
+            noted.addAll(ranges);
+            return;
+        }
+        StoredFile here = stored().orElse(null);
+        if (here == null || !ranges.stream().allMatch(range -> here.holds(range.offset(), range.size()))) {
+            fetch(new Local.Part.Ranges(ranges));
+        }
+    }
+
+    private void fetch(Local.Part part) {
+        if (unwanted.getAsBoolean()) {
+            throw new CancellationException("the group has ended");
+        }
+        var wish = new Local.FetchFile(
+                group.file(),
+                Metainfo.checkName(group.name()),
+                List.of(group.members().getFirst()),
+                part,
+                group.size(),
+                null);
+        try {
+            around.bus()
+                    .ask(Addresses.FETCH, wish)
+                    .toCompletionStage()
+                    .toCompletableFuture()
+                    .join();
+        } catch (CompletionException failed) {
+            String why = "its rows did not come: "
+                    + Objects.requireNonNullElse(failed.getCause(), failed).getMessage();
+            throw new UncheckedIOException(why, new IOException(why, failed));
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+        around.store().release(group.file(), holder);
+    }
+}

@@ -1,0 +1,250 @@
+package shoal.verticles.group;
+
+import io.vertx.core.Future;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.group.Mesh;
+import shoal.bridge.kernel.group.MeshException;
+import shoal.bridge.kernel.host.GroupLeader;
+import shoal.bridge.model.Stage;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupFigures;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.wire.StreamKind;
+
+/**
+ * Leads the group of one of this node's stages. It builds a mesh of the helpers that are ready, and a new one when that breaks or another
+ * helper becomes ready. The stage computes alone in between.
+ */
+final class Leading implements Membership {
+    private static final Logger LOG = LoggerFactory.getLogger(Leading.class);
+    private static final SecureRandom RANDOM = new SecureRandom();
+    private static final Duration ANSWER = Duration.ofSeconds(10);
+
+    /** A helper that is frozen must not keep the others out for long. */
+    private static final Duration INVITATION = Duration.ofSeconds(3);
+
+    private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    /** A mesh that has held for this long starts the pauses afresh. */
+    private static final long LONGEST_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(2);
+
+    private final Surroundings around;
+    private final Assignment group;
+
+    /** Why helpers are not linked, by rank. */
+    private final Map<Integer, String> troubles = new TreeMap<>();
+
+    private @Nullable Stage stage;
+    private @Nullable GroupLeader leader;
+    private boolean busy;
+    private boolean ended;
+    private long pauseNanos = FIRST_PAUSE_NANOS;
+    private long nextNanos = System.nanoTime();
+    private long linkedNanos = System.nanoTime();
+
+    Leading(Surroundings around, Assignment group) {
+        this.around = around;
+        this.group = group;
+    }
+
+    @Override
+    public void tend() {
+        if (busy || ended) {
+            return;
+        }
+        Stage open = around.host().stages().apply(group.file(), group.layers());
+        GroupLeader now = leader;
+        if (open != stage) {
+            run(lead(open));
+        } else if (now != null
+                && open != null
+                && System.nanoTime() - nextNanos >= 0
+                && !helpers().allMatch(now::isLinked)) {
+            run(grow(now, open));
+        }
+    }
+
+    private void run(Future<?> work) {
+        busy = true;
+        work.onFailure(this::failed).onComplete(_ -> busy = false);
+    }
+
+    private IntStream helpers() {
+        return IntStream.range(1, group.members().size());
+    }
+
+    private Future<?> lead(@Nullable Stage open) {
+        if (leader != null) {
+            leader.close();
+        }
+        leader = null;
+        stage = open;
+        if (open == null || !GroupLeader.canLead(open.compiled())) {
+            return Future.succeededFuture();
+        }
+        return Blocking.run(
+                        around.context(),
+                        "leading",
+                        () -> GroupLeader.of(open.compiled(), group.deal(), group.forced()))
+                .onSuccess(made -> leader = made);
+    }
+
+    /** An invitation ends a helper's present mesh, so the linked ones get theirs only once another has accepted. */
+    private Future<?> grow(GroupLeader lead, Stage open) {
+        var bytes = new byte[Hash256.SIZE_BYTES];
+        RANDOM.nextBytes(bytes);
+        Hash256 key = Hash256.of(bytes);
+        int[] linked = helpers().filter(lead::isLinked).toArray();
+        int[] missing =
+                helpers().filter(rank -> Arrays.binarySearch(linked, rank) < 0).toArray();
+        var ports = new int[group.deal().shares().size()];
+        return invite(missing, lead, open, key, ports).compose(_ -> {
+            if (ended || Arrays.stream(ports).allMatch(port -> port == 0)) {
+                return Future.succeededFuture();
+            }
+            lead.disband();
+            return invite(linked, lead, open, key, ports)
+                    .compose(_ -> link(lead, key, Arrays.stream(ports).boxed().toList()));
+        });
+    }
+
+    private Future<?> invite(int[] ranks, GroupLeader lead, Stage open, Hash256 key, int[] ports) {
+        var asked = new ArrayList<Future<?>>();
+        for (int rank : ranks) {
+            var invite = new GroupMessage.Invite(
+                    group.file(),
+                    group.layers(),
+                    group.deal(),
+                    rank,
+                    open.contextLength(),
+                    lead.cacheType().name().toLowerCase(Locale.ROOT),
+                    lead.schedule(),
+                    key);
+            asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)
+                    .onSuccess(listening -> ports[rank - 1] = listening.port())
+                    .onFailure(failure -> troubled(rank, String.valueOf(failure.getMessage()))));
+        }
+        return Future.join(asked).otherwiseEmpty();
+    }
+
+    private Future<?> link(GroupLeader lead, Hash256 key, List<Integer> ports) {
+        int[] ranks = helpers().filter(rank -> ports.get(rank - 1) != 0).toArray();
+        var link = new GroupMessage.Link(group.file(), group.layers(), ports);
+        Future<?> others = Future.all(Arrays.stream(ranks)
+                .mapToObj(rank -> ask(rank, link, GroupMessage.Linked.class, ANSWER))
+                .toList());
+        return around.higherMembers(group, 0, ports)
+                .compose(higher -> Blocking.run(
+                        around.context(),
+                        "linking",
+                        () -> around.port().seat(key, 0).link(Set.of(), higher)))
+                .compose(mesh -> others.onFailure(_ -> mesh.close()).map(mesh))
+                .onSuccess(mesh -> use(lead, mesh, ranks))
+                .onFailure(failure ->
+                        Arrays.stream(ranks).forEach(rank -> troubles.put(rank, String.valueOf(failure.getMessage()))));
+    }
+
+    private void use(GroupLeader lead, Mesh mesh, int[] ranks) {
+        if (ended) {
+            mesh.close();
+            return;
+        }
+        lead.use(mesh, lost -> around.context().runOnContext(_ -> broke(lost)));
+        linkedNanos = System.nanoTime();
+        Arrays.stream(ranks).forEach(troubles::remove);
+        LOG.info(
+                "computes layers {} together with {}",
+                group.layers(),
+                Arrays.stream(ranks).mapToObj(this::name).collect(Collectors.joining(", ")));
+    }
+
+    private void broke(MeshException lost) {
+        if (System.nanoTime() - linkedNanos > LONGEST_PAUSE_NANOS) {
+            pauseNanos = FIRST_PAUSE_NANOS;
+        }
+        failed(lost);
+    }
+
+    private void failed(Throwable failure) {
+        if (!ended) {
+            LOG.warn(
+                    "computes layers {} alone for now: {}",
+                    group.layers(),
+                    Bounds.printable(String.valueOf(failure.getMessage())));
+        }
+        nextNanos = System.nanoTime() + pauseNanos;
+        pauseNanos = Math.min(LONGEST_PAUSE_NANOS, 2 * pauseNanos);
+    }
+
+    private void troubled(int rank, String why) {
+        boolean passes = why.contains(Helping.FETCHING) || why.contains(GroupVerticle.NO_ORDERS);
+        if (!why.equals(troubles.put(rank, why)) && !passes && !ended) {
+            LOG.warn("node {} does not help with layers {}: {}", name(rank), group.layers(), Bounds.printable(why));
+        }
+    }
+
+    private <T> Future<T> ask(int rank, GroupMessage question, Class<T> answer, Duration patience) {
+        return around.peers()
+                .connect(group.members().get(rank))
+                .compose(peer -> {
+                    Surroundings.hostOf(peer);
+                    return peer.ask(StreamKind.GROUP, GroupCodec.write(question), patience);
+                })
+                .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+                .map(GroupCodec::read)
+                .map(reply -> {
+                    if (!answer.isInstance(reply)) {
+                        throw new MalformedException("it answered another question");
+                    }
+                    return answer.cast(reply);
+                });
+    }
+
+    private String name(int rank) {
+        return group.members().get(rank).id().toShortHex();
+    }
+
+    @Override
+    public GroupMessage.Standing standing() {
+        GroupLeader now = leader;
+        if (now == null) {
+            boolean opens = stage == null || busy;
+            return GroupVerticle.standing(
+                    opens ? "its layers are not open yet" : "its layers run on a device, or page their experts",
+                    0,
+                    null);
+        }
+        GroupFigures figures = now.figures();
+        String trouble = helpers()
+                .filter(rank -> !now.isLinked(rank))
+                .mapToObj(rank -> name(rank) + ": " + troubles.getOrDefault(rank, "it is not linked yet"))
+                .collect(Collectors.joining("; "));
+        return GroupVerticle.standing(trouble, figures.tokens().getFirst(), figures);
+    }
+
+    @Override
+    public void end() {
+        ended = true;
+        if (leader != null) {
+            leader.close();
+        }
+    }
+}
