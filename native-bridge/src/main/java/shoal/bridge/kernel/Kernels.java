@@ -2,6 +2,7 @@ package shoal.bridge.kernel;
 
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -50,6 +51,16 @@ public interface Kernels extends AutoCloseable {
 
     /** Makes a program runnable; its weights were prepared by these kernels. */
     CompiledStage compile(StageProgram program);
+
+    /** The CPU kernels among these. They are these themselves if there are no others. */
+    default Kernels onProcessor() {
+        return this;
+    }
+
+    /** Opens the first device for single products, or returns null if there is none. The caller closes it. */
+    default @Nullable MatrixDevice openMatrixDevice() {
+        return null;
+    }
 
     /** How fast the device that they run on copies within its own memory, reads and writes counted; 0 where there is none. */
     default double copiedBytesPerSecond() {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 
 /**
@@ -56,6 +57,16 @@ public final class SplitKernels implements Kernels {
                     + supportedTypes().stream().sorted().map(GgmlType::name).collect(Collectors.joining(", ")));
         }
         return new Given(type, rows, columns, mapped);
+    }
+
+    @Override
+    public Kernels onProcessor() {
+        return shares.getLast().kernels();
+    }
+
+    @Override
+    public @Nullable MatrixDevice openMatrixDevice() {
+        return shares.getFirst().kernels().openMatrixDevice();
     }
 
     @Override

@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
@@ -88,6 +89,13 @@ public final class DeviceKernels implements Kernels {
         }
         synchronized (device) {
             return new DeviceStage(program, device, products, withGraphs);
+        }
+    }
+
+    @Override
+    public MatrixDevice openMatrixDevice() {
+        synchronized (device) {
+            return new DeviceMatrices(device, products);
         }
     }
 

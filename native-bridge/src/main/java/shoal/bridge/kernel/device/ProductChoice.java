@@ -52,32 +52,35 @@ final class ProductChoice {
 
     /** Tests the types that this program is the first to use. Its weights must be uploaded. */
     void check(StageProgram program, StageResources room) {
-        ProductKernels own = commonAlone ? ProductKernels.COMMON : device.products();
         for (Op op : StagePlan.allOperations(program)) {
-            if (op instanceof Op.Embed || op instanceof ProductOp.Lookup || op instanceof CacheOp.EmbedNgrams) {
-                continue;
+            if (!(op instanceof Op.Embed || op instanceof ProductOp.Lookup || op instanceof CacheOp.EmbedNgrams)) {
+                StagePlan.matricesOf(op)
+                        .forEach(matrix -> check(new Uploaded(matrix, room.matrix(matrix), room.nothing())));
             }
-            for (DeviceWeights matrix : StagePlan.matricesOf(op)) {
-                GgmlType type = matrix.type();
-                if (chosen.containsKey(type)) {
-                    continue;
-                }
-                if (own != ProductKernels.COMMON && !isLookedAt(own, matrix)) {
-                    // The portable kernels multiply this matrix, so another one of its type may be a better test.
-                    continue;
-                }
-                String difference = own == ProductKernels.COMMON ? null : difference(own, matrix, room);
-                chosen.put(type, difference == null ? own : ProductKernels.COMMON);
-                if (difference != null) {
-                    LOG.log(
-                            System.Logger.Level.WARNING,
-                            "{0}: {1} kernels multiply {2} otherwise than the common ones ({3}); the common ones are used",
-                            device.info().id(),
-                            own.name(),
-                            type,
-                            difference);
-                }
-            }
+        }
+    }
+
+    /** @param nothing a placeholder for absent kernel arguments */
+    record Uploaded(DeviceWeights matrix, DeviceBuffer buffer, DeviceBuffer nothing) {}
+
+    /** Tests a matrix's type, unless that has been done. */
+    void check(Uploaded uploaded) {
+        ProductKernels own = commonAlone ? ProductKernels.COMMON : device.products();
+        GgmlType type = uploaded.matrix().type();
+        // Where the portable kernels multiply this matrix anyway, another one of its type may be a better test.
+        if (chosen.containsKey(type) || own != ProductKernels.COMMON && !isLookedAt(own, uploaded.matrix())) {
+            return;
+        }
+        String difference = own == ProductKernels.COMMON ? null : difference(own, uploaded);
+        chosen.put(type, difference == null ? own : ProductKernels.COMMON);
+        if (difference != null) {
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    "{0}: {1} kernels multiply {2} otherwise than the common ones ({3}); the common ones are used",
+                    device.info().id(),
+                    own.name(),
+                    type,
+                    difference);
         }
     }
 
@@ -89,15 +92,16 @@ final class ProductChoice {
     }
 
     /** Describes the first difference between the two results, or returns null if there is none. */
-    private @Nullable String difference(ProductKernels own, DeviceWeights matrix, StageResources room) {
+    private @Nullable String difference(ProductKernels own, Uploaded uploaded) {
+        DeviceWeights matrix = uploaded.matrix();
         int rows = Math.min(MOST_ROWS, matrix.rows());
         for (int tokens : TOKENS) {
             if (own.dense(matrix.type(), rows, matrix.columns(), tokens)
                     .equals(ProductKernels.COMMON.dense(matrix.type(), rows, matrix.columns(), tokens))) {
                 continue;
             }
-            float[] expected = multiplied(ProductKernels.COMMON, matrix, rows, tokens, room);
-            float[] found = multiplied(own, matrix, rows, tokens, room);
+            float[] expected = multiplied(ProductKernels.COMMON, uploaded, rows, tokens);
+            float[] found = multiplied(own, uploaded, rows, tokens);
             double scale = 1e-30;
             for (float value : expected) {
                 scale = Math.max(scale, Math.abs(value));
@@ -111,8 +115,8 @@ final class ProductChoice {
         return null;
     }
 
-    private float[] multiplied(
-            ProductKernels kernels, DeviceWeights matrix, int rows, int tokens, StageResources room) {
+    private float[] multiplied(ProductKernels kernels, Uploaded uploaded, int rows, int tokens) {
+        DeviceWeights matrix = uploaded.matrix();
         float[] values = new float[tokens * matrix.columns()];
         var random = new SplittableRandom(tokens);
         for (int i = 0; i < values.length; i++) {
@@ -126,7 +130,17 @@ final class ProductChoice {
             device.write(in.overwrite(tokens), 0, MemorySegment.ofArray(values));
             device.write(out, 0, MemorySegment.ofArray(results));
             roundFor(kernels, matrix, in, tokens);
-            launch(kernels, matrix, rows, room.matrix(matrix), in, room.nothing(), 0, out, tokens, room.nothing());
+            launch(
+                    kernels,
+                    matrix,
+                    rows,
+                    uploaded.buffer(),
+                    in,
+                    uploaded.nothing(),
+                    0,
+                    out,
+                    tokens,
+                    uploaded.nothing());
             device.read(out, 0, MemorySegment.ofArray(results));
         } finally {
             in.close();

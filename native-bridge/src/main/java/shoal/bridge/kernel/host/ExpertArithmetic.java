@@ -14,10 +14,10 @@ final class ExpertArithmetic {
     private final HostOperations operations;
     private final ComputePool pool;
 
-    ExpertArithmetic(HostOperations operations, ComputePool pool) {
+    ExpertArithmetic(HostOperations operations, ComputePool pool, Offload offload) {
         this.operations = operations;
         this.pool = pool;
-        products = new MatrixProducts(operations, pool);
+        products = new MatrixProducts(operations, pool, offload);
     }
 
     /** The buffer that {@link #run} reads, to be filled with (rows, hidden). */

@@ -38,7 +38,8 @@ public final class GroupHelper {
     private int capacity;
     private IntConsumer computed = _ -> {};
 
-    GroupHelper(StageProgram program, Deal deal, int rank, HostOperations operations, ComputePool pool) {
+    GroupHelper(
+            StageProgram program, Deal deal, int rank, HostOperations operations, ComputePool pool, Offload offload) {
         this.program = program;
         this.deal = deal;
         this.rank = rank;
@@ -46,7 +47,7 @@ public final class GroupHelper {
         pages = new HeadPages(program, deal, rank);
         cache = new HostCache(pages.shape());
         for (int chunk = 0; chunk < 2; chunk++) {
-            parts.add(new OwnPart(new HostInterpreter(program, cache, operations, pool), rank, pages));
+            parts.add(new OwnPart(new HostInterpreter(program, cache, operations, pool, offload), rank, pages));
         }
     }
 

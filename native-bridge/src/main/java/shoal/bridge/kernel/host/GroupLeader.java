@@ -58,7 +58,10 @@ public final class GroupLeader implements AutoCloseable {
         steps = GroupSchedule.of(own.program);
         parts = List.of(
                 new OwnPart(own, 0, null),
-                new OwnPart(new HostInterpreter(own.program, stage.cache(), own.operations, own.pool), 0, null));
+                new OwnPart(
+                        new HostInterpreter(own.program, stage.cache(), own.operations, own.pool, Offload.NONE),
+                        0,
+                        null));
         decoding = new Balance(deal, Balance.Tempo.DECODING, forced);
         prefill = new Balance(deal, Balance.Tempo.PREFILL, forced);
         tokens = new AtomicLongArray(deal.members());

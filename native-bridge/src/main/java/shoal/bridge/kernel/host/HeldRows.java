@@ -9,8 +9,12 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.group.Step;
 import shoal.codec.group.Deal;
 
-/** Consecutive rows of a matrix that a helper reads. They are one range of bytes in the model's file. */
-public record HeldRows(HostWeights matrix, int first, int count) {
+/**
+ * Consecutive rows of a matrix that a helper reads. They are one range of bytes in the model's file.
+ *
+ * @param each how many of them one product takes at most; 0 if every member computes them
+ */
+public record HeldRows(HostWeights matrix, int first, int count, int each) {
     static List<HeldRows> of(List<Step> steps, Deal deal, int rank) {
         var all = new ArrayList<HeldRows>();
         for (Step step : steps) {
@@ -20,7 +24,7 @@ public record HeldRows(HostWeights matrix, int first, int count) {
                     for (Step.Product product : products) {
                         var matrix = (HostWeights) product.op().weights();
                         Deal.Span held = product.cut().held(deal, rank, matrix.rows());
-                        all.add(new HeldRows(matrix, held.first(), held.count()));
+                        all.add(new HeldRows(matrix, held.first(), held.count(), held.count()));
                     }
                 }
                 case Step.Experts(Op op) -> {
@@ -28,7 +32,10 @@ public record HeldRows(HostWeights matrix, int first, int count) {
                     Deal.Span held = deal.heldRows(rank, layer.experts());
                     for (HostWeights matrix : layer.matrices()) {
                         int each = matrix.rows() / layer.experts();
-                        all.add(new HeldRows(matrix, held.first() * each, held.count() * each));
+                        int product = matrix == layer.down().weights()
+                                ? each
+                                : layer.down().weights().columns();
+                        all.add(new HeldRows(matrix, held.first() * each, held.count() * each, product));
                     }
                     if (op instanceof Op.Experts experts) {
                         all.add(whole(experts.router().weights()));
@@ -41,7 +48,7 @@ public record HeldRows(HostWeights matrix, int first, int count) {
     }
 
     private static HeldRows whole(PreparedWeights matrix) {
-        return new HeldRows((HostWeights) matrix, 0, matrix.rows());
+        return new HeldRows((HostWeights) matrix, 0, matrix.rows(), 0);
     }
 
     /** Where they are mapped. */

@@ -94,14 +94,17 @@ final class HostExperts {
     private final HostSlots slots;
     private final HostOperations operations;
     private final ComputePool pool;
+    private final Offload offload;
 
-    HostExperts(HostSlots slots, HostOperations operations, ComputePool pool, ExpertLookahead lookahead) {
+    HostExperts(
+            HostSlots slots, HostOperations operations, ComputePool pool, ExpertLookahead lookahead, Offload offload) {
+        this.offload = offload;
         this.slots = slots;
         this.operations = operations;
         this.pool = pool;
         this.lookahead = lookahead;
         products = new MatrixProducts(operations, pool);
-        together = new ExpertArithmetic(operations, pool);
+        together = new ExpertArithmetic(operations, pool, offload);
     }
 
     void run(Op op, BatchRows tokens) {
@@ -292,7 +295,7 @@ final class HostExperts {
                             i,
                             alone.computeIfAbsent(
                                     Thread.currentThread(),
-                                    _ -> new ExpertArithmetic(operations, new ComputePool(1)))));
+                                    _ -> new ExpertArithmetic(operations, new ComputePool(1), offload))));
         } else {
             for (int i = 0; i < experts; i++) {
                 body.run(i, together);

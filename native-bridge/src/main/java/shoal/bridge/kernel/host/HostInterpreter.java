@@ -40,11 +40,12 @@ final class HostInterpreter {
     private final StateOperations states;
     private final RowAttention rowAttention;
 
-    HostInterpreter(StageProgram program, HostCache cache, HostOperations operations, ComputePool pool) {
+    HostInterpreter(
+            StageProgram program, HostCache cache, HostOperations operations, ComputePool pool, Offload offload) {
         this.program = program;
         this.operations = operations;
         this.pool = pool;
-        products = new MatrixProducts(operations, pool);
+        products = new MatrixProducts(operations, pool, offload);
         attentions = new BatchAttention(cache.shape(), operations, pool);
         HostBuffer[] buffers = program.slots().stream()
                 .map(slot -> new HostBuffer(slot.width()))
@@ -53,7 +54,7 @@ final class HostInterpreter {
         slots = new HostSlots(buffers);
         ropes = new HostRopes(slots, pool);
         lookahead = new ExpertLookahead(program.body(), slots, operations, products);
-        experts = new HostExperts(slots, operations, pool, lookahead);
+        experts = new HostExperts(slots, operations, pool, lookahead, offload);
         rowOperations = new RowOperations(slots, operations, pool, ropes);
         states = new StateOperations(cache, slots, operations, pool);
         rowAttention = new RowAttention(cache.shape(), slots, operations, pool);

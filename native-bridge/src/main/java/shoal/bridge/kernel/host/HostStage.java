@@ -34,7 +34,7 @@ final class HostStage implements CompiledStage {
     HostStage(StageProgram program, HostOperations operations, ComputePool pool) {
         this.program = program;
         cache = new HostCache(program.cache());
-        interpreter = new HostInterpreter(program, cache, operations, pool);
+        interpreter = new HostInterpreter(program, cache, operations, pool, Offload.NONE);
         needsWholeTexts = program.needsWholeTexts();
         singleExperts = new SingleExperts(program.body(), operations);
         cut = new ProgramCut(program);

@@ -14,9 +14,15 @@ final class MatrixProducts {
 
     private final HostOperations operations;
     private final ComputePool pool;
+    private final Offload offload;
     private final Map<Integer, List<HostBuffer>> headsByWidth = new HashMap<>();
 
     MatrixProducts(HostOperations operations, ComputePool pool) {
+        this(operations, pool, Offload.NONE);
+    }
+
+    MatrixProducts(HostOperations operations, ComputePool pool, Offload offload) {
+        this.offload = offload;
         this.operations = operations;
         this.pool = pool;
     }
@@ -32,7 +38,8 @@ final class MatrixProducts {
     }
 
     /** Several products of the same rows of in. */
-    void multiply(List<Product> products, HostBuffer in, int tokens) {
+    void multiply(List<Product> all, HostBuffer in, int tokens) {
+        List<Product> products = offload == Offload.NONE ? all : leftByDevice(all, in, tokens);
         int from = 0;
         for (int to = 1; to <= products.size(); to++) {
             if (to == products.size() || !operations.preparesAlike(type(products, to), type(products, from))) {
@@ -40,6 +47,18 @@ final class MatrixProducts {
                 from = to;
             }
         }
+    }
+
+    private List<Product> leftByDevice(List<Product> products, HostBuffer in, int tokens) {
+        var left = new ArrayList<Product>();
+        for (Product product : products) {
+            if (offload.multiply(product, in, tokens)) {
+                addBias(product, tokens);
+            } else {
+                left.add(product);
+            }
+        }
+        return left;
     }
 
     /** Computes a {@link ProductOp.PerHead}. Threads take whole heads. */

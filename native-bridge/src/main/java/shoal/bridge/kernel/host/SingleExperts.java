@@ -39,8 +39,8 @@ final class SingleExperts {
     }
 
     private float[] run(ExpertLayer layer, int expert, float[] inputs) {
-        ExpertArithmetic arithmetic =
-                Objects.requireNonNullElseGet(idle.poll(), () -> new ExpertArithmetic(operations, new ComputePool(1)));
+        ExpertArithmetic arithmetic = Objects.requireNonNullElseGet(
+                idle.poll(), () -> new ExpertArithmetic(operations, new ComputePool(1), Offload.NONE));
         int rows = inputs.length / layer.hidden();
         System.arraycopy(inputs, 0, arithmetic.input(layer.hidden(), rows), 0, inputs.length);
         float[] results = Arrays.copyOf(arithmetic.run(layer, expert, rows), inputs.length);

@@ -19,6 +19,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -30,12 +31,16 @@ import shoal.bridge.SharedData;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.device.Devices;
 import shoal.bridge.kernel.host.GroupHelper;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.kernel.host.HeldRows;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.kernel.host.Offload;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
@@ -100,13 +105,28 @@ class GroupTest {
         int losses;
 
         Group(ModelFile file, Stage stage, StageSettings settings, Deal deal) {
+            this(file, stage, settings, deal, null);
+        }
+
+        /** @param device takes the first helper's rows */
+        Group(ModelFile file, Stage stage, StageSettings settings, Deal deal, @Nullable MatrixDevice device) {
             leader = GroupLeader.of(stage.compiled(), deal, true);
             meshes = QueueMesh.of(deal.members());
             for (int rank = 1; rank < deal.members(); rank++) {
                 var source = new OwnRows(file);
                 StageProgram program = Architectures.program(source, stage.range(), settings);
-                GroupHelper helper = ((HostKernels) settings.kernels()).helper(program, deal, rank);
-                helper.rows().forEach(source::fill);
+                var kernels = (HostKernels) settings.kernels();
+                List<HeldRows> rows =
+                        kernels.helper(program, deal, rank, Offload.NONE).rows();
+                rows.forEach(source::fill);
+                Offload offload = device == null || rank > 1 ? Offload.NONE : Offload.to(device, rows);
+                if (offload != Offload.NONE) {
+                    // What the CPU computed of these would show.
+                    rows.stream()
+                            .filter(each -> each.each() > 0)
+                            .forEach(each -> each.bytes().fill((byte) 0));
+                }
+                GroupHelper helper = kernels.helper(program, deal, rank, offload);
                 QueueMesh mesh = meshes.get(rank);
                 threads.add(
                         Thread.ofPlatform().daemon().start(() -> helper.serve(mesh, stage.contextLength(), _ -> {})));
@@ -276,6 +296,30 @@ class GroupTest {
                     try (ModelFile file = random(wide, type);
                             HostKernels two = cpu(2)) {
                         compare(file, new StageSettings(two, CONTEXT, CacheType.Q8_0), GroupTest::session, 3);
+                    }
+                }));
+    }
+
+    /** Its weights are F32, because a last bit that differs could tip the rounding of quantised activations. */
+    @TestFactory
+    Stream<DynamicTest> aGpuHelpsBesideCpus() {
+        return Stream.of("gpt-oss-tiny", "gemma4-moe-tiny")
+                .limit(FULL ? 2 : 1)
+                .map(name -> DynamicTest.dynamicTest(name, () -> {
+                    var settings = new StageSettings(cpu, CONTEXT);
+                    try (ModelFile file = random(Recipe.of(name), FileType.F32);
+                            Kernels gpu = Devices.open();
+                            MatrixDevice device = gpu.openMatrixDevice();
+                            var chain = new Chain(file, settings)) {
+                        List<float[]> alone = session(chain);
+                        try (var group = new Group(file, chain.last(), settings, Deal.even(3), device)) {
+                            List<float[]> together = session(chain);
+                            for (int i = 0; i < alone.size(); i++) {
+                                assertArrayEquals(alone.get(i), together.get(i), 1e-4f, "batch " + i);
+                            }
+                            assertEquals(0, group.losses);
+                            assertTrue(group.leader.figures().tokens().get(1) > 0);
+                        }
                     }
                 }));
     }

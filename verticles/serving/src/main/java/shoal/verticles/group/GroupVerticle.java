@@ -138,7 +138,7 @@ public final class GroupVerticle extends VerticleBase {
 
     /** A node that is pinned to a shard, or whose memory is for experts, has been given another job. */
     private boolean helps() {
-        return host.kernels() instanceof HostKernels
+        return host.kernels().onProcessor() instanceof HostKernels
                 && profile.torrent().enabled()
                 && profile.shard().id() == null
                 && profile.compute().holdExperts() == null
@@ -158,8 +158,9 @@ public final class GroupVerticle extends VerticleBase {
 
     private Membership join(Assignment group) {
         int rank = group.rankOf(peers.nodeId());
-        Membership joined =
-                rank == 0 ? new Leading(around, group) : new Helping(around, group, rank, (HostKernels) host.kernels());
+        Membership joined = rank == 0
+                ? new Leading(around, group)
+                : new Helping(around, group, rank, (HostKernels) host.kernels().onProcessor());
         joined.tend();
         return joined;
     }

@@ -35,7 +35,7 @@ final class Helping implements Membership {
     private final int rank;
     private final HostKernels kernels;
     private final AtomicLong tokens = new AtomicLong();
-    private Future<HeldFile> file;
+    private Future<HelperFile> file;
     private long failedNanos;
 
     /** Completes when no thread uses the file any more. Invitations and meshes follow each other on it. */
@@ -57,11 +57,11 @@ final class Helping implements Membership {
         file = fetch();
     }
 
-    private Future<HeldFile> fetch() {
+    private Future<HelperFile> fetch() {
         return Blocking.run(
                         around.context(),
                         "rows-" + group.layers(),
-                        () -> new HeldFile(around, group, rank, kernels, () -> ended))
+                        () -> new HelperFile(around, group, rank, kernels, () -> ended))
                 .onSuccess(_ -> LOG.info(
                         "holds {} % of the rows of layers {}, to help node {}",
                         100 * group.deal().share(rank).held() / Deal.WHOLE,
@@ -102,7 +102,7 @@ final class Helping implements Membership {
             throw new CommandException(trouble());
         }
         leave();
-        HeldFile held = file.result();
+        HelperFile held = file.result();
         Future<GroupMessage> listening = idle.transform(_ -> Blocking.run(around.context(), "invited", () -> {
                     GroupHelper helper = held.helper(invite.contextLength(), CacheType.of(invite.cacheType()));
                     if (!helper.schedule().equals(invite.schedule())) {
@@ -177,7 +177,7 @@ final class Helping implements Membership {
     public void end() {
         ended = true;
         leave();
-        Future<HeldFile> last = file;
+        Future<HelperFile> last = file;
         idle.transform(_ -> last)
                 .compose(held -> Blocking.run(around.context(), "closing", () -> {
                     held.close();

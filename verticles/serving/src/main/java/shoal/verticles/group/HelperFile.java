@@ -11,10 +11,12 @@ import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.host.GroupHelper;
 import shoal.bridge.kernel.host.HeldRows;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.kernel.host.Offload;
 import shoal.bridge.model.ArrivingBytes;
 import shoal.bridge.model.ArrivingModel;
 import shoal.bridge.model.ModelFile;
@@ -32,7 +34,7 @@ import shoal.verticles.store.StoredFile;
  * A model's file, of which a helper has fetched only the header, the vectors and its own rows. It stays in the store until this is closed. All
  * methods block.
  */
-final class HeldFile implements ArrivingBytes, AutoCloseable {
+final class HelperFile implements ArrivingBytes, AutoCloseable {
     private final Surroundings around;
     private final Assignment group;
     private final int rank;
@@ -44,10 +46,12 @@ final class HeldFile implements ArrivingBytes, AutoCloseable {
     /** While this is set, ranges are only noted, so that all rows take one fetch. */
     private @Nullable List<ByteRange> noted;
 
+    private @Nullable MatrixDevice device;
+    private Offload offload = Offload.NONE;
     private volatile boolean complete;
 
     /** @param unwanted ends the work between two fetches */
-    HeldFile(Surroundings around, Assignment group, int rank, HostKernels kernels, BooleanSupplier unwanted)
+    HelperFile(Surroundings around, Assignment group, int rank, HostKernels kernels, BooleanSupplier unwanted)
             throws IOException {
         this.around = around;
         this.group = group;
@@ -83,6 +87,8 @@ final class HeldFile implements ArrivingBytes, AutoCloseable {
         await(ranges);
         // The leader would take a helper that waits for its disk for a lost one.
         rows.forEach(each -> each.bytes().load());
+        device = around.host().kernels().openMatrixDevice();
+        offload = device == null ? Offload.NONE : Offload.to(device, rows);
         complete = true;
     }
 
@@ -92,7 +98,7 @@ final class HeldFile implements ArrivingBytes, AutoCloseable {
         StageProgram program =
                 Architectures.program(source, group.layers(), new StageSettings(kernels, contextLength, cacheType));
         source.readVectors(group.layers().last());
-        return kernels.helper(program, group.deal(), rank);
+        return kernels.helper(program, group.deal(), rank, offload);
     }
 
     /** The helper reads nothing else, so for it the file is whole. */
@@ -144,6 +150,9 @@ final class HeldFile implements ArrivingBytes, AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        if (device != null) {
+            device.close();
+        }
         file.close();
         around.store().release(group.file(), holder);
     }
