@@ -2,7 +2,7 @@ package shoal.codec.group;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -32,7 +32,7 @@ public final class Balance {
      * @param probes how many first batches the leader may compute alone, to learn its own speed
      */
     public record Tempo(double step, int window, int warmUp, int probes) {
-        public static final Tempo DECODING = new Tempo(0.15, 9, 16, 2 * ALONE_SAMPLES);
+        public static final Tempo DECODING = new Tempo(0.15, 16, 16, 2 * ALONE_SAMPLES);
         public static final Tempo PREFILL = new Tempo(0.5, 3, 1, 0);
     }
 
@@ -53,14 +53,17 @@ public final class Balance {
     private final boolean[] resting;
     private final long[] restEnds;
     private final long[] nextRest;
-    private final Deque<Double> gains = new ArrayDeque<>();
-    private final Deque<Double> togetherCosts = new ArrayDeque<>();
+    private final Deque<Judged> recent = new ArrayDeque<>();
+
+    /** The leader's own time for each token, as it was last measured. */
     private final Deque<Double> aloneCosts = new ArrayDeque<>();
+
+    private int sinceAlone;
     private int seen;
     private int probes;
 
-    /** The group's time for each token when it was found not to pay, or 0. */
-    private double doubtedCost;
+    /** A batch's time together, and the time that the leader would have taken. */
+    private record Judged(double nanos, double aloneNanos) {}
 
     /** @param forced whether helpers stay even if the leader alone is faster */
     public Balance(Deal deal, Tempo tempo, boolean forced) {
@@ -92,19 +95,25 @@ public final class Balance {
         return new Division(deal, used);
     }
 
-    /** How many times faster than the leader alone the recent batches were; 0 if there were none. */
+    /**
+     * How many times faster than the leader alone the recent batches were; 0 if there were none. The worst one is left out as a hiccup. A median
+     * would also hide the stalls of a link that loses packets.
+     */
     public double gain() {
-        return gains.isEmpty() ? 0 : median(gains);
+        List<Judged> counted = recent.stream()
+                .sorted(Comparator.comparingDouble(each -> each.aloneNanos() / each.nanos()))
+                .skip(recent.size() > 1 ? 1 : 0)
+                .toList();
+        return counted.isEmpty()
+                ? 0
+                : counted.stream().mapToDouble(Judged::aloneNanos).sum()
+                        / counted.stream().mapToDouble(Judged::nanos).sum();
     }
 
     /** The leader has computed a batch alone. That checks the extrapolation, which misleads where members share cores or memory. */
     public void alone(long nanos, int size) {
         keep(aloneCosts, (double) nanos / size, ALONE_SAMPLES);
-        if (doubtedCost > 0 && aloneCosts.size() == ALONE_SAMPLES && median(aloneCosts) > CLEARLY * doubtedCost) {
-            // The leader had been timed at a shorter context, or while its machine was quieter.
-            doubtedCost = 0;
-            Arrays.fill(resting, false);
-        }
+        sinceAlone = 0;
     }
 
     public void together(Sample sample, long nowNanos) {
@@ -114,13 +123,12 @@ public final class Balance {
         if (seen <= tempo.warmUp()) {
             return;
         }
-        double alone = sample.aloneNanos();
-        if (sample.size() > 0) {
-            keep(togetherCosts, (double) sample.nanos() / sample.size(), tempo.window());
-            alone = aloneCosts.isEmpty() ? alone : Math.min(alone, median(aloneCosts) * sample.size());
-        }
-        keep(gains, alone / Math.max(1, sample.nanos()), tempo.window());
-        if (gains.size() == tempo.window()) {
+        sinceAlone++;
+        double alone = sample.size() == 0 || aloneCosts.isEmpty()
+                ? sample.aloneNanos()
+                : Math.min(sample.aloneNanos(), median(aloneCosts) * sample.size());
+        keep(recent, new Judged(Math.max(1, sample.nanos()), alone), tempo.window());
+        if (recent.size() == tempo.window() && !forced) {
             judge(sample.division(), nowNanos);
         }
     }
@@ -155,10 +163,13 @@ public final class Balance {
                 nextRest[rank] = gain >= CLEARLY && keptPart(rank) > 0.75 ? FIRST_REST_NANOS : nextRest[rank];
             }
         }
-        if (gain < 1 && !forced) {
-            double cost = togetherCosts.isEmpty() ? 0 : median(togetherCosts);
+        if (gain < 1 && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
+            // The leader may have been timed at a shorter context, or while its machine was quieter.
+            aloneCosts.clear();
+            recent.clear();
+            probes = 2 * ALONE_SAMPLES;
+        } else if (gain < 1) {
             rest(weakest, nowNanos);
-            doubtedCost = cost;
         }
     }
 
@@ -171,12 +182,10 @@ public final class Balance {
         restEnds[rank] = nowNanos + nextRest[rank];
         nextRest[rank] = Math.min(LONGEST_REST_NANOS, 2 * nextRest[rank]);
         shares[rank] = deal.share(rank).planned();
-        doubtedCost = 0;
-        gains.clear();
-        togetherCosts.clear();
+        recent.clear();
     }
 
-    private static void keep(Deque<Double> last, double value, int most) {
+    private static <T> void keep(Deque<T> last, T value, int most) {
         last.addLast(value);
         if (last.size() > most) {
             last.removeFirst();

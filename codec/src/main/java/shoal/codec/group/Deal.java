@@ -40,7 +40,7 @@ public record Deal(List<Share> shares) {
     /** Equal shares for so many members, the leader included. */
     public static Deal even(int members) {
         int each = WHOLE / members;
-        return new Deal(Collections.nCopies(members - 1, new Share(each, each + each / members / 2)));
+        return new Deal(Collections.nCopies(members - 1, new Share(each, Math.min(WHOLE, each + each / members / 2))));
     }
 
     public int members() {

@@ -1,0 +1,125 @@
+package shoal.codec.group;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+/** A leader and its helpers generate tokens in virtual time. */
+class BalanceTest {
+    private static final long MILLI = 1_000_000;
+    private static final Deal THREE = new Deal(List.of(new Deal.Share(341, 420), new Deal.Share(341, 420)));
+
+    private final Random noise = new Random(1);
+
+    /** Each member's time for a whole token. */
+    private final long[] wholeNanos = {300 * MILLI, 300 * MILLI, 300 * MILLI};
+
+    private Balance balance = new Balance(THREE, Balance.Tempo.DECODING, false);
+    private Division division = Division.alone(THREE);
+    private long exchangeNanos = 5 * MILLI;
+    private int stallsInHundred;
+
+    /** Members that share cores slow each other down. */
+    private int crowding = 1;
+
+    private long now;
+
+    /** Returns the mean time of the tokens in milliseconds. */
+    private double generate(int tokens) {
+        long begun = now;
+        for (int i = 0; i < tokens; i++) {
+            division = balance.divide(now);
+            if (division.isAlone()) {
+                now += wholeNanos[0];
+                balance.alone(wholeNanos[0], 1);
+                continue;
+            }
+            var own = new ArrayList<Long>();
+            for (int rank = 0; rank < wholeNanos.length; rank++) {
+                own.add(Math.round(crowding
+                        * wholeNanos[rank]
+                        * noise.nextDouble(0.97, 1.03)
+                        * division.share(rank)
+                        / Deal.WHOLE));
+            }
+            long took =
+                    Collections.max(own) + exchangeNanos + (noise.nextInt(100) < stallsInHundred ? 1000 * MILLI : 0);
+            now += took;
+            balance.together(new Balance.Sample(division, own, took, crowding * wholeNanos[0], 1), now);
+        }
+        return (double) (now - begun) / tokens / MILLI;
+    }
+
+    @Test
+    void aMachineThatBecomesSlowGetsFewerRowsThenNoneAndComesBack() {
+        generate(50);
+        assertEquals(108, generate(50), 3);
+
+        wholeNanos[2] *= 2;
+        generate(30);
+        assertEquals(Deal.WHOLE / 5.0, division.share(2), 10);
+        assertEquals(128, generate(50), 4);
+
+        wholeNanos[2] *= 20;
+        generate(20);
+        assertFalse(division.takesPart(2));
+        assertTrue(division.takesPart(1));
+
+        wholeNanos[2] = wholeNanos[0];
+        generate(100);
+        assertEquals(108, generate(50), 3);
+    }
+
+    @Test
+    void aBusyLeaderGivesAwayAllThatItsHelpersHold() {
+        wholeNanos[0] *= 3;
+        generate(60);
+        assertEquals(List.of(420, 420), division.used());
+    }
+
+    @Test
+    void aSlowNetworkCostsLittle() {
+        exchangeNanos = 400 * MILLI;
+        generate(2000);
+        assertEquals(300, generate(10_000), 15);
+    }
+
+    @Test
+    void aLinkThatStallsNowAndThenCostsLittle() {
+        stallsInHundred = 40;
+        generate(2000);
+        assertEquals(300, generate(10_000), 30);
+    }
+
+    @Test
+    void membersThatShareCoresAreFoundOutByTimingTheLeaderAlone() {
+        crowding = 4;
+        generate(2000);
+        assertEquals(300, generate(10_000), 15);
+    }
+
+    @Test
+    void aGrowingContextRestsNoHelper() {
+        for (int step = 0; step < 100; step++) {
+            generate(20);
+            assertTrue(division.isAlone() || division.takesPart(1) && division.takesPart(2), "step " + step);
+            for (int rank = 0; rank < wholeNanos.length; rank++) {
+                wholeNanos[rank] += 30 * MILLI;
+            }
+        }
+        assertEquals(3, balance.gain(), 2);
+    }
+
+    @Test
+    void aForcedGroupStaysThoughItIsSlower() {
+        balance = new Balance(THREE, Balance.Tempo.DECODING, true);
+        exchangeNanos = 400 * MILLI;
+        assertEquals(503, generate(200), 5);
+    }
+}
