@@ -7,8 +7,7 @@ import shoal.codec.gguf.GgmlType;
 /** A GPU that keeps single matrices and multiplies the host's activations with them. This class is thread-safe. */
 public interface MatrixDevice extends AutoCloseable {
     /** Copies a matrix to the device, where it stays until this is closed. Returns null if there is no room for it. */
-    @Nullable
-    Matrix upload(GgmlType type, int rows, int columns, MemorySegment bytes);
+    @Nullable Matrix upload(GgmlType type, int rows, int columns, MemorySegment bytes);
 
     /** A matrix on the device. */
     interface Matrix {

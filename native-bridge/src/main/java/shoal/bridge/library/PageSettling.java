@@ -1,5 +1,6 @@
 package shoal.bridge.library;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -7,14 +8,19 @@ import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Has bytes of a mapped file that lie in memory in small pages come there again in {@linkplain LargePages large ones}: a file that was
  * fetched in pieces, above all. The pages of a block are let go of and read from the file once more, 2 MiB and some milliseconds at a
- * time; a thread that reads them meanwhile waits for the disk, and reads the same. What is not on the disk yet, or is mapped by others too,
+ * time; a thread that reads them meanwhile waits for the disk, and reads the same. What is not on the disk yet, or is mapped by other processes too,
  * stays as it is. Linux alone; where it brings nothing, it stops after a few blocks.
  *
  * <p>Not safe for several threads. Close before the mapping.
@@ -43,6 +49,10 @@ public final class PageSettling implements AutoCloseable {
 
     private static final int TOO_SLOW = 4;
 
+    /** All that are open. A node may map one file twice, for a stage and for a helper's rows, and each mapping would keep the small pages. */
+    private static final List<PageSettling> ALL = new ArrayList<>();
+
+    private final @Nullable Object inode;
     private final @Nullable Opened file;
     private final MemorySegment mapped;
     private final int[] blocks;
@@ -66,6 +76,20 @@ public final class PageSettling implements AutoCloseable {
         this.file = possible ? new Opened(file) : null;
         done = this.file == null || !this.file.isOpen();
         resumeNanos = System.nanoTime();
+        inode = done ? null : inodeOf(file);
+        if (inode != null) {
+            synchronized (ALL) {
+                ALL.add(this);
+            }
+        }
+    }
+
+    private static @Nullable Object inodeOf(Path file) {
+        try {
+            return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+        } catch (IOException moved) {
+            return null;
+        }
     }
 
     /** Whether a step would do something now. */
@@ -105,6 +129,13 @@ public final class PageSettling implements AutoCloseable {
     private void renew(Opened open, long offset) {
         MemorySegment block = mapped.asSlice(offset, LargePages.BYTES);
         if (LargePages.advise(block, LET_GO)) {
+            synchronized (ALL) {
+                ALL.stream()
+                        .filter(other -> other != this
+                                && Objects.equals(inode, other.inode)
+                                && other.mapped.byteSize() == mapped.byteSize())
+                        .forEach(other -> LargePages.advise(other.mapped.asSlice(offset, LargePages.BYTES), LET_GO));
+            }
             open.letGo(offset, LargePages.BYTES);
             LargePages.advise(block, BRING);
         }
@@ -112,6 +143,9 @@ public final class PageSettling implements AutoCloseable {
 
     @Override
     public void close() {
+        synchronized (ALL) {
+            ALL.remove(this);
+        }
         done = true;
         if (file != null) {
             file.close();

@@ -16,6 +16,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.LargePages;
 import shoal.bridge.library.PageSettling;
+import shoal.codec.base.ByteRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
@@ -200,14 +201,18 @@ public final class ModelFile implements TensorSource, AutoCloseable {
      * @param path the file's current path, since it may have moved
      */
     public void willSettle(Path path, List<TensorInfo> tensors) {
+        willSettleRanges(
+                path,
+                tensors.stream()
+                        .map(tensor -> new ByteRange(header.fileOffset(tensor), tensor.sizeBytes()))
+                        .toList());
+    }
+
+    /** As {@link #willSettle}, for parts of tensors. */
+    public void willSettleRanges(Path path, List<ByteRange> ranges) {
         var blocks = new BitSet();
-        if (mapped.size() == 1) {
-            for (TensorInfo tensor : tensors) {
-                long offset = header.fileOffset(tensor);
-                blocks.set(
-                        (int) (offset / LargePages.BYTES),
-                        (int) ((offset + tensor.sizeBytes() - 1) / LargePages.BYTES) + 1);
-            }
+        for (ByteRange range : mapped.size() == 1 ? ranges : List.<ByteRange>of()) {
+            blocks.set((int) (range.offset() / LargePages.BYTES), (int) ((range.end() - 1) / LargePages.BYTES) + 1);
         }
         settling = new PageSettling(path, mapped.getFirst(), blocks);
     }

@@ -35,6 +35,8 @@ import shoal.verticles.store.StoredFile;
  * methods block.
  */
 final class HelperFile implements ArrivingBytes, AutoCloseable {
+    private static final long SETTLING_NANOS = 100_000_000;
+
     private final Surroundings around;
     private final Assignment group;
     private final int rank;
@@ -47,6 +49,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     private @Nullable List<ByteRange> noted;
 
     private @Nullable MatrixDevice device;
+    private List<HeldRows> onProcessor = List.of();
     private Offload offload = Offload.NONE;
     private volatile boolean complete;
 
@@ -85,11 +88,29 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         rows.forEach(HeldRows::await);
         noted = null;
         await(ranges);
-        // The leader would take a helper that waits for its disk for a lost one.
-        rows.forEach(each -> each.bytes().load());
         device = around.host().kernels().openMatrixDevice();
         offload = device == null ? Offload.NONE : Offload.to(device, rows);
+        if (device == null) {
+            onProcessor = rows;
+            stored().ifPresent(here -> file.willSettleRanges(here.path(), ranges));
+        }
+        load();
         complete = true;
+    }
+
+    /** Brings the rows into memory. The leader would take a helper that waits for its disk for a lost one. */
+    void load() {
+        onProcessor.forEach(rows -> rows.bytes().load());
+    }
+
+    /** Whether {@link #settle} has something to do. It does not block. */
+    boolean isUnsettled() {
+        return file.isUnsettled(System.nanoTime());
+    }
+
+    /** Moves some rows to huge pages, which are read a tenth faster. */
+    synchronized void settle() {
+        file.settle(SETTLING_NANOS);
     }
 
     /** A helper with an empty cache. Its rows do not depend on the two settings. */
@@ -149,7 +170,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     }
 
     @Override
-    public void close() throws IOException {
+    public synchronized void close() throws IOException {
         if (device != null) {
             device.close();
         }

@@ -37,6 +37,8 @@ final class Helping implements Membership {
     private final AtomicLong tokens = new AtomicLong();
     private Future<HelperFile> file;
     private long failedNanos;
+    private Future<?> settling = Future.succeededFuture();
+    private long tokensAtLastLook;
 
     /** Completes when no thread uses the file any more. Invitations and meshes follow each other on it. */
     private Future<?> idle = Future.succeededFuture();
@@ -79,7 +81,17 @@ final class Helping implements Membership {
     public void tend() {
         if (file.failed() && System.nanoTime() - failedNanos > RETRY_NANOS) {
             file = fetch();
+        } else if (file.succeeded()
+                && settling.isComplete()
+                && tokens.get() == tokensAtLastLook
+                && file.result().isUnsettled()) {
+            HelperFile held = file.result();
+            settling = Blocking.run(around.context(), "settling", () -> {
+                held.settle();
+                return held;
+            });
         }
+        tokensAtLastLook = tokens.get();
     }
 
     @Override
@@ -104,6 +116,7 @@ final class Helping implements Membership {
         leave();
         HelperFile held = file.result();
         Future<GroupMessage> listening = idle.transform(_ -> Blocking.run(around.context(), "invited", () -> {
+                    held.load();
                     GroupHelper helper = held.helper(invite.contextLength(), CacheType.of(invite.cacheType()));
                     if (!helper.schedule().equals(invite.schedule())) {
                         throw new CommandException(
