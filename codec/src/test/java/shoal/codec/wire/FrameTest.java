@@ -217,6 +217,7 @@ class FrameTest {
                 new Frame.NeedNodes(),
                 new Frame.Prefix(buffer(9)),
                 new Frame.Prefill(buffer(9)),
+                new Frame.Group(buffer(9)),
                 new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),

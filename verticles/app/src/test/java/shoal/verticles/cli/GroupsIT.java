@@ -1,0 +1,161 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.client.GenerateClient;
+
+/** Members of a group are killed and frozen in the middle of answers, and packets are lost. No answer changes. */
+@Tag("slow")
+final class GroupsIT {
+    private static final int TOKENS = 400;
+    private static final int KILLS = 4;
+
+    @TempDir
+    private Path directory;
+
+    private Program program;
+    private String bootstrap = "";
+
+    @BeforeEach
+    void open() {
+        program = new Program(directory);
+    }
+
+    @AfterEach
+    void close() {
+        program.close();
+    }
+
+    private Program.Running node(String name) {
+        return program.role(
+                name, "node", "--port", "0", "--bootstrap", bootstrap, "--set", "compute.threads=1", "--device", "cpu");
+    }
+
+    private static String shortId(Program.Running node) {
+        return node.awaitEvent("ready").path("id").asString().substring(0, 8);
+    }
+
+    /** @param midway runs at the tenth token */
+    private static List<Integer> ask(Endpoint coordinator, Runnable midway) throws Exception {
+        var heard = new AtomicInteger();
+        try (var client = new GenerateClient(null, "test")) {
+            return client.generate(
+                            List.of(coordinator),
+                            new Frame.Generate("Once upon a time", TOKENS, Sampling.GREEDY),
+                            _ -> {
+                                if (heard.incrementAndGet() == 10) {
+                                    midway.run();
+                                }
+                            })
+                    .tokens();
+        }
+    }
+
+    private static void signal(String name, Program.Running process) {
+        try {
+            new ProcessBuilder("kill", "-" + name, String.valueOf(process.process.pid()))
+                    .start()
+                    .onExit()
+                    .join();
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure);
+        }
+    }
+
+    @Test
+    void answersOutliveHelpersAndTheLeader() throws Exception {
+        var random = new Random(RunSeed.of(GroupsIT.class));
+        Path seeds = program.seeds(Program.MODEL, 1);
+        bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
+                .awaitReady()
+                .toString();
+        var coordinator = program.role(
+                "coordinator",
+                "coordinator",
+                "--port",
+                "0",
+                "--bootstrap",
+                bootstrap,
+                "--set",
+                "coordinator.groups=always");
+        Program.Running leader = node("leader");
+        coordinator.awaitEvent("swarm_ready");
+        Endpoint door = coordinator.awaitReady();
+        List<Integer> alone = ask(door, () -> {});
+
+        for (int kill = 0; kill < KILLS; kill++) {
+            Program.Running helper = node("helper" + kill);
+            leader.awaitLog("together with " + shortId(helper));
+            // The delay spreads the kills over the points of a token.
+            long delay = random.nextLong(5_000_000);
+            assertEquals(
+                    alone,
+                    ask(door, () -> {
+                        LockSupport.parkNanos(delay);
+                        helper.kill();
+                    }),
+                    leader::said);
+        }
+
+        leader.awaitLog("alone for now: member 1 is lost");
+
+        Program.Running frozen = node("frozen");
+        leader.awaitLog("together with " + shortId(frozen));
+        assertEquals(alone, ask(door, () -> signal("STOP", frozen)), leader::said);
+        frozen.kill();
+
+        Program.Running spare = node("spare");
+        leader.awaitLog("together with " + shortId(spare));
+        coordinator.awaitLog(shortId(spare) + " stands by");
+        assertEquals(alone, ask(door, () -> {}), leader::said);
+        assertEquals(alone, ask(door, leader::kill), coordinator::said);
+        Program.Running last = node("last");
+        spare.awaitLog("together with " + shortId(last));
+        assertEquals(alone, ask(door, () -> {}), spare::said);
+    }
+
+    @Test
+    void lostPacketsChangeNoBit() throws Exception {
+        assumeTrue(
+                new ProcessBuilder("sh", "-c", "unshare -n nft list ruleset")
+                                .start()
+                                .waitFor()
+                        == 0,
+                "it needs root and nftables");
+        String script = """
+                ip link set lo up
+                nft 'add table inet loss; add chain inet loss in { type filter hook input priority 0; }'
+                nft 'add rule inet loss in numgen inc mod 199 == 198 counter drop'
+                "$@"
+                nft list ruleset
+                """;
+        var command = new ArrayList<>(List.of("unshare", "-n", "sh", "-ec", script, "sh"));
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.addAll(Relaunch.FLAGS);
+        command.addAll(List.of(
+                "-cp", System.getProperty("java.class.path"), LossyGroup.class.getName(), Program.MODEL.toString()));
+        Program.Running run = program.launch("lossy", command);
+        assertEquals(0, run.awaitExit(), run::said);
+        assertTrue(run.out().contains("same bits: true, linked: true"), run::said);
+        assertFalse(run.out().contains("packets 0 "), run::said);
+    }
+}

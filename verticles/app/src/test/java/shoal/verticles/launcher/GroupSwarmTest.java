@@ -1,0 +1,74 @@
+package shoal.verticles.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.store.StoredFile;
+
+/** Nodes in this process compute layers together. GroupsIT kills and freezes real processes. */
+@Timeout(240)
+class GroupSwarmTest {
+    private static final String ALWAYS = "coordinator.groups=always";
+    private static final String NO_SPARES = "coordinator.spares=false";
+    private static final String NO_WARM_UP = "coordinator.warmUpSeconds=0";
+
+    @TempDir
+    Path directory;
+
+    @Test
+    @Tag("slow")
+    void aHelperFetchesOnlyItsRows() throws Exception {
+        Path model = directory.resolve("model.gguf");
+        RandomModel.write(Recipe.of("llama-100m"), FileType.Q8_0, true, 1, model, _ -> {});
+        try (var swarm = new SmallSwarm(directory, model)) {
+            swarm.start(Role.NODE, "leader");
+            swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP);
+            swarm.awaitReady("leader");
+            swarm.start(Role.NODE, "helper");
+            swarm.log.awaitLine(
+                    "computes layers 0-11 together with " + swarm.id("helper").toShortHex());
+            swarm.assertAnswers(6, Sampling.GREEDY, () -> {});
+            assertEquals(
+                    0,
+                    swarm.log.rest().stream()
+                            .filter(line -> line.contains("alone for now"))
+                            .count());
+            StoredFile held = swarm.running("helper").store().list().getFirst();
+            assertTrue(held.heldBytes() < 0.7 * Files.size(model), held.heldBytes() + " of " + Files.size(model));
+        }
+    }
+
+    @Test
+    void twoStagesHelpEachOtherWithSeveralAnswersAtOnce() throws Exception {
+        try (var swarm = new SmallSwarm(directory)) {
+            swarm.start(Role.NODE, "first");
+            swarm.start(Role.NODE, "second");
+            swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP, "coordinator.nodes=2");
+            swarm.log.awaitLine("computes layers .* together with .*");
+            swarm.log.awaitLine("computes layers .* together with .*");
+            try (var users = Executors.newCachedThreadPool()) {
+                Callable<Void> user = () -> {
+                    swarm.assertAnswers(12, Sampling.GREEDY, () -> {});
+                    return null;
+                };
+                for (var answer : users.invokeAll(List.of(user, user))) {
+                    answer.get();
+                }
+            }
+        }
+    }
+}
