@@ -42,7 +42,7 @@ public final class GroupCodec {
                         .putHash(m.schedule())
                         .putHash(m.key());
             }
-            case GroupMessage.Listening m -> out.putByte(3).putVarint(m.port());
+            case GroupMessage.Listening m -> out.putByte(3).putVarint(m.port()).putByte(bit(m.exact()));
             case GroupMessage.Link m -> {
                 put(out.putByte(4).putHash(m.file()), m.layers());
                 putList(out, m.ports(), port -> out.putVarint(port));
@@ -131,7 +131,7 @@ public final class GroupCodec {
                         in.readText("cache type", 16),
                         in.readHash("schedule"),
                         in.readHash("key"));
-            case 3 -> new GroupMessage.Listening(number(in, "port"));
+            case 3 -> new GroupMessage.Listening(number(in, "port"), flag(in, "exact"));
             case 4 ->
                 new GroupMessage.Link(
                         in.readHash("file"), layers(in), list(in, "ports", MAX_MEMBERS, () -> number(in, "port")));

@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 
 /** The questions and answers that set up groups. They travel over QUIC, one question a stream. */
 public sealed interface GroupMessage {
@@ -43,8 +44,21 @@ public sealed interface GroupMessage {
      * @param figures null from a helper
      */
     record Standing(String trouble, long tokens, @Nullable GroupFigures figures) {
+        /** A helper's trouble until it holds its rows. */
+        public static final String FETCHING = "it still fetches its rows";
+
         public Standing {
             Bounds.requireText("trouble", trouble, MAX_TEXT_BYTES);
+        }
+
+        /** Reads a leader's trouble, which is {@code ID: why; ID: why} for the helpers that are not linked. Is empty for a linked one. */
+        public String troubleWith(NodeId helper) {
+            if (figures == null) {
+                return trouble.isEmpty() ? "the leader has no figures" : "at the leader, " + trouble;
+            }
+            String label = helper.toShortHex() + ": ";
+            int at = trouble.indexOf(label);
+            return at < 0 ? "" : trouble.substring(at + label.length()).split("; (?=\\p{XDigit}+: )", 2)[0];
         }
     }
 
@@ -76,7 +90,8 @@ public sealed interface GroupMessage {
         }
     }
 
-    record Listening(int port) implements GroupMessage {
+    /** @param exact as in {@link Report} */
+    record Listening(int port, boolean exact) implements GroupMessage {
         public Listening {
             Bounds.requireRange("port", port, 1, 65_535);
         }

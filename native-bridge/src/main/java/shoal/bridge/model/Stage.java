@@ -35,6 +35,7 @@ public final class Stage implements AutoCloseable {
     private final int inputWidth;
     private final int rowWidth;
     private final Extras extras;
+    private final StageHelpers helpers = new StageHelpers();
     private volatile int layersHere;
     private @Nullable Stage draftBlock;
     private boolean draftAsked;
@@ -221,6 +222,10 @@ public final class Stage implements AutoCloseable {
     /** The stage as its kernels run it. */
     public CompiledStage compiled() {
         return compiled;
+    }
+
+    public StageHelpers helpers() {
+        return helpers;
     }
 
     /** As {@link CompiledStage#runExpert}. */

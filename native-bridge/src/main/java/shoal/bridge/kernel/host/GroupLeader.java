@@ -49,7 +49,8 @@ public final class GroupLeader implements AutoCloseable {
     private volatile double gain;
 
     /** The helpers of one mesh, by rank. */
-    private record Team(Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<MeshException> lost) {}
+    private record Team(
+            Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<Division> begins, Consumer<MeshException> lost) {}
 
     private GroupLeader(HostStage stage, Deal deal, boolean forced) {
         this.stage = stage;
@@ -87,7 +88,12 @@ public final class GroupLeader implements AutoCloseable {
      *
      * @param lost is called on the computing thread if the mesh breaks during a batch
      */
-    public synchronized void use(Mesh mesh, Consumer<MeshException> lost) {
+    public void use(Mesh mesh, Consumer<MeshException> lost) {
+        use(mesh, _ -> {}, lost);
+    }
+
+    /** @param begins is called on the computing thread before each batch that helpers take part in */
+    public synchronized void use(Mesh mesh, Consumer<Division> begins, Consumer<MeshException> lost) {
         var mirrors = new HashMap<Integer, CacheMirror>();
         for (int rank = 1; rank < deal.members(); rank++) {
             if (mesh.has(rank)) {
@@ -96,7 +102,7 @@ public final class GroupLeader implements AutoCloseable {
         }
         disband(team);
         stage.cache().mirroredBy(List.copyOf(mirrors.values()));
-        team = new Team(mesh, mirrors, lost);
+        team = new Team(mesh, mirrors, begins, lost);
         stage.ledBy(this);
     }
 
@@ -178,6 +184,7 @@ public final class GroupLeader implements AutoCloseable {
                 balance.alone(System.nanoTime() - begun, size);
             }
         } else {
+            helpers.begins().accept(division);
             Balance.Sample sample = runTogether(helpers, division, batch, begun, size);
             if (sample != null) {
                 balance.together(sample, System.nanoTime());

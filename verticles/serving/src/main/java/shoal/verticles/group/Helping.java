@@ -22,7 +22,7 @@ import shoal.verticles.mesh.MeshPort;
 
 /** Helps with another node's stage: fetches its rows, joins the leader's mesh, and computes on a thread of its own. */
 final class Helping implements Membership {
-    static final String FETCHING = "it still fetches its rows";
+    static final String FETCHING = GroupMessage.Standing.FETCHING;
 
     private static final Logger LOG = LoggerFactory.getLogger(Helping.class);
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -117,7 +117,7 @@ final class Helping implements Membership {
                             ? null
                             : new Invited(
                                     ready.getKey(), around.port().seat(invite.key(), rank), invite.contextLength());
-                    return new GroupMessage.Listening(ready.getValue());
+                    return new GroupMessage.Listening(ready.getValue(), kernels.keepsSumOrder());
                 });
         idle = listening;
         return listening;

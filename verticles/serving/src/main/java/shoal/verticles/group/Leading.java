@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -20,6 +21,7 @@ import shoal.bridge.kernel.group.Mesh;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.Stage;
+import shoal.bridge.model.StageHelpers;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -51,6 +53,9 @@ final class Leading implements Membership {
 
     /** Why helpers are not linked, by rank. */
     private final Map<Integer, String> troubles = new TreeMap<>();
+
+    /** The helpers as they answered their last invitation, by rank. */
+    private final Map<Integer, StageHelpers.Helper> accepted = new TreeMap<>();
 
     private @Nullable Stage stage;
     private @Nullable GroupLeader leader;
@@ -139,7 +144,13 @@ final class Leading implements Membership {
                     lead.schedule(),
                     key);
             asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)
-                    .onSuccess(listening -> ports[rank - 1] = listening.port())
+                    .onSuccess(listening -> {
+                        ports[rank - 1] = listening.port();
+                        accepted.put(
+                                rank,
+                                new StageHelpers.Helper(
+                                        group.members().get(rank).id(), listening.exact()));
+                    })
                     .onFailure(failure -> troubled(rank, String.valueOf(failure.getMessage()))));
         }
         return Future.join(asked).otherwiseEmpty();
@@ -167,7 +178,15 @@ final class Leading implements Membership {
             mesh.close();
             return;
         }
-        lead.use(mesh, lost -> around.context().runOnContext(_ -> broke(lost)));
+        StageHelpers noted = Objects.requireNonNull(stage).helpers();
+        var known = new TreeMap<>(accepted);
+        lead.use(
+                mesh,
+                division -> noted.join(known.entrySet().stream()
+                        .filter(each -> division.takesPart(each.getKey()))
+                        .map(Map.Entry::getValue)
+                        .toList()),
+                lost -> around.context().runOnContext(_ -> broke(lost)));
         linkedNanos = System.nanoTime();
         Arrays.stream(ranks).forEach(troubles::remove);
         LOG.info(
