@@ -37,6 +37,7 @@ public final class GroupLeader implements AutoCloseable {
     private final HostStage stage;
     private final Deal deal;
     private final List<Step> steps;
+    private final Hash256 schedule;
     private final List<OwnPart> parts;
     private final Balance decoding;
     private final Balance prefill;
@@ -57,6 +58,7 @@ public final class GroupLeader implements AutoCloseable {
         this.deal = deal;
         HostInterpreter own = stage.interpreter();
         steps = GroupSchedule.of(own.program);
+        schedule = GroupSchedule.fingerprint(steps);
         parts = List.of(
                 new OwnPart(own, 0, null),
                 new OwnPart(
@@ -117,7 +119,7 @@ public final class GroupLeader implements AutoCloseable {
 
     /** As {@link GroupSchedule#fingerprint}. */
     public Hash256 schedule() {
-        return GroupSchedule.fingerprint(steps);
+        return schedule;
     }
 
     public CacheType cacheType() {

@@ -10,9 +10,11 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -46,6 +48,7 @@ import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
@@ -285,6 +288,45 @@ class GroupTest {
                         compare(file, settings(), GroupTest::session, 2, 3);
                     }
                 }));
+    }
+
+    /** The tokens from 3 on are those of a picture, which see each other. */
+    private static List<float[]> withPicture(Chain chain) {
+        Stage stage = chain.last();
+        int width = stage.pictureWidth();
+        float[] rows = new float[9 * width];
+        var random = new Random(1);
+        for (int t = 3; t < 9; t++) {
+            rows[t * width + PictureRow.IS_PICTURE] = 1;
+            rows[t * width + PictureRow.OFFSETS + 1] = -t % 3;
+            rows[t * width + PictureRow.AHEAD] = 8 - t;
+            for (int c = PictureRow.VECTOR; c < width; c++) {
+                rows[t * width + c] = random.nextFloat(-1, 1);
+            }
+        }
+        Batch batch = Batch.ofTokens(chain.open().getFirst(), 0, Arrays.copyOf(tokens(3, 1), 9), Batch.Wanted.ALL);
+        return List.of(Chain.run(stage, batch.withPictures(MemorySegment.ofArray(rows))));
+    }
+
+    /** A draft block is fed the last states of all tokens. */
+    private static List<float[]> withFinalStates(Chain chain) {
+        Stage stage = chain.last();
+        float[] states =
+                new float[97 * Objects.requireNonNull(stage.draftBlock()).inputWidth()];
+        Batch batch = Batch.ofTokens(chain.open().getFirst(), 0, tokens(97, 1), Batch.Wanted.LAST);
+        return List.of(Chain.run(stage, batch.withFinalStates(MemorySegment.ofArray(states))), states);
+    }
+
+    @Test
+    void picturesAndDraftBlocksChangeNoBit() throws IOException {
+        for (String name : List.of("qwen3vl-tiny", "gemma4-tiny")) {
+            try (ModelFile file = random(Recipe.of(name), FileType.Q8_0)) {
+                compare(file, settings(), GroupTest::withPicture, 2);
+            }
+        }
+        try (ModelFile file = ModelFile.open(SharedData.file("testdata/arch-2026/qwen35-nextn.gguf"))) {
+            compare(file, settings(), GroupTest::withFinalStates, 2);
+        }
     }
 
     /** Only matrices of 512 rows and more send their activations in 8 bits. */

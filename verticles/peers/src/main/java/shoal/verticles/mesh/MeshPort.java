@@ -175,6 +175,11 @@ public final class MeshPort implements AutoCloseable {
         }
     }
 
+    /** @throws IOException with the remedy, if nothing takes connections there */
+    public static void probe(Endpoint member) throws IOException {
+        dial(member, Hash256.ZERO).close();
+    }
+
     private static SocketChannel dial(Endpoint member, Hash256 ticket) throws IOException {
         SocketChannel channel = SocketChannel.open();
         try {

@@ -130,7 +130,8 @@ final class Helping implements Membership {
                             ? null
                             : new Invited(
                                     ready.getKey(), around.port().seat(invite.key(), rank), invite.contextLength());
-                    return new GroupMessage.Listening(ready.getValue(), kernels.keepsSumOrder());
+                    return new GroupMessage.Listening(
+                            ready.getValue(), around.host().kernels().keepsSumOrder());
                 });
         idle = listening;
         return listening;

@@ -23,6 +23,7 @@ import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageHelpers;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.group.Assignment;
@@ -30,6 +31,7 @@ import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.mesh.MeshPort;
 
 /**
  * Leads the group of one of this node's stages. It builds a mesh of the helpers that are ready, and a new one when that breaks or another
@@ -43,6 +45,7 @@ final class Leading implements Membership {
     /** A helper that is frozen must not keep the others out for long. */
     private static final Duration INVITATION = Duration.ofSeconds(3);
 
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     /** A mesh that has held for this long starts the pauses afresh. */
@@ -56,6 +59,9 @@ final class Leading implements Membership {
 
     /** The helpers as they answered their last invitation, by rank. */
     private final Map<Integer, StageHelpers.Helper> accepted = new TreeMap<>();
+
+    /** When each helper last failed an invitation, by rank. */
+    private final Map<Integer, Long> failedNanos = new TreeMap<>();
 
     private @Nullable Stage stage;
     private @Nullable GroupLeader leader;
@@ -118,8 +124,9 @@ final class Leading implements Membership {
         RANDOM.nextBytes(bytes);
         Hash256 key = Hash256.of(bytes);
         int[] linked = helpers().filter(lead::isLinked).toArray();
-        int[] missing =
-                helpers().filter(rank -> Arrays.binarySearch(linked, rank) < 0).toArray();
+        int[] missing = helpers()
+                .filter(rank -> Arrays.binarySearch(linked, rank) < 0 && isDue(rank))
+                .toArray();
         var ports = new int[group.deal().shares().size()];
         return invite(missing, lead, open, key, ports).compose(_ -> {
             if (ended || Arrays.stream(ports).allMatch(port -> port == 0)) {
@@ -144,6 +151,7 @@ final class Leading implements Membership {
                     lead.schedule(),
                     key);
             asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)
+                    .compose(listening -> probe(rank, listening.port()).map(listening))
                     .onSuccess(listening -> {
                         ports[rank - 1] = listening.port();
                         accepted.put(
@@ -154,6 +162,17 @@ final class Leading implements Membership {
                     .onFailure(failure -> troubled(rank, String.valueOf(failure.getMessage()))));
         }
         return Future.join(asked).otherwiseEmpty();
+    }
+
+    /** One helper behind a firewall must not keep the mesh of the others from being built. */
+    private Future<?> probe(int rank, int port) {
+        return around.peers()
+                .connect(group.members().get(rank))
+                .map(peer -> new Endpoint(Surroundings.hostOf(peer), port))
+                .compose(member -> Blocking.run(around.context(), "probing", () -> {
+                    MeshPort.probe(member);
+                    return member;
+                }));
     }
 
     private Future<?> link(GroupLeader lead, Hash256 key, List<Integer> ports) {
@@ -213,8 +232,16 @@ final class Leading implements Membership {
         pauseNanos = Math.min(LONGEST_PAUSE_NANOS, 2 * pauseNanos);
     }
 
+    private boolean isDue(int rank) {
+        Long since = failedNanos.get(rank);
+        return since == null || System.nanoTime() - since > RETRY_NANOS;
+    }
+
     private void troubled(int rank, String why) {
         boolean passes = why.contains(Helping.FETCHING) || why.contains(GroupVerticle.NO_ORDERS);
+        if (!passes) {
+            failedNanos.put(rank, System.nanoTime());
+        }
         if (!why.equals(troubles.put(rank, why)) && !passes && !ended) {
             LOG.warn("node {} does not help with layers {}: {}", name(rank), group.layers(), Bounds.printable(why));
         }
