@@ -3,6 +3,7 @@ package shoal.verticles.coordinator;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,22 @@ final class Groups {
     /** A group, and the last word of those of its members that have answered. */
     record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {}
 
+    /** Has the last word on who computes together, and learns of each order before a node does. */
+    interface Overseer {
+        /** Returns the reports of the nodes that may be in a group. */
+        default Map<NodeId, GroupMessage.Report> usable(Map<NodeId, GroupMessage.Report> reports) {
+            return reports;
+        }
+
+        /** Returns those of the groups that may be ordered now. */
+        default List<Assignment> admit(List<Assignment> groups, Map<NodeId, GroupMessage.Report> reports) {
+            return groups;
+        }
+
+        /** These nodes have taken the orders that were admitted last, and have left all other groups. */
+        default void obeyed(Collection<NodeId> nodes) {}
+    }
+
     private final Peers endpoint;
     private final Members members;
     private final GroupChoice choice;
@@ -47,6 +64,7 @@ final class Groups {
     private Future<?> round = Future.succeededFuture();
 
     private boolean due;
+    private Overseer overseer = new Overseer() {};
 
     /** @param pipeline gives the one that takes requests, or null */
     Groups(
@@ -60,6 +78,10 @@ final class Groups {
         this.choice = choice;
         this.model = model;
         this.pipeline = pipeline;
+    }
+
+    void overseeWith(Overseer given) {
+        overseer = given;
     }
 
     /** The groups as of the last round. */
@@ -100,7 +122,7 @@ final class Groups {
         Pipeline through = pipeline.get();
         return known == null || through == null
                 ? Future.succeededFuture(List.of())
-                : choice.choose(known, through, members.working(), Map.copyOf(reports), formed);
+                : choice.choose(known, through, members.working(), overseer.usable(Map.copyOf(reports)), formed);
     }
 
     private void log(List<Assignment> chosen) {
@@ -122,7 +144,7 @@ final class Groups {
     }
 
     private Future<?> tell() {
-        List<Assignment> groups = ordered;
+        List<Assignment> groups = overseer.admit(ordered, reports);
         var answers = new HashMap<NodeId, GroupMessage.Report>();
         var asked = new ArrayList<Future<?>>();
         // A coordinator that stands by has no pipeline, and must not disturb the nodes.
@@ -137,6 +159,7 @@ final class Groups {
         return Future.join(asked).otherwiseEmpty().andThen(_ -> {
             reports.keySet().retainAll(members.ids());
             reports.putAll(answers);
+            overseer.obeyed(answers.keySet());
             formed = groups.stream()
                     .map(group -> new Formed(group, standings(group, groups, answers)))
                     .toList();
