@@ -3,7 +3,6 @@ package shoal.verticles.coordinator;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,7 +47,7 @@ final class Groups {
         }
 
         /** These nodes have taken the orders that were admitted last, and have left all other groups. */
-        default void obeyed(Collection<NodeId> nodes) {}
+        default void obeyed(Map<NodeId, GroupMessage.Report> answers) {}
     }
 
     private final Peers endpoint;
@@ -159,7 +158,7 @@ final class Groups {
         return Future.join(asked).otherwiseEmpty().andThen(_ -> {
             reports.keySet().retainAll(members.ids());
             reports.putAll(answers);
-            overseer.obeyed(answers.keySet());
+            overseer.obeyed(answers);
             formed = groups.stream()
                     .map(group -> new Formed(group, standings(group, groups, answers)))
                     .toList();
