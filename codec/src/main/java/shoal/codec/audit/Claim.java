@@ -2,11 +2,14 @@ package shoal.codec.audit;
 
 import static shoal.codec.base.Bounds.requireRange;
 
+import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 import shoal.codec.member.Signed;
 import shoal.codec.member.Signer;
 import shoal.codec.wire.Frame;
@@ -24,6 +27,8 @@ import shoal.codec.wire.SamplingState;
  *     {@code choice.first..length}
  * @param logits the chain of the hashes of the logits that these tokens were chosen by, so that an error shows though
  *     it changed no token; empty for other layers
+ * @param helpers other nodes that computed a part of these positions. The signer took their values unchecked, so a
+ *     false claim with helpers proves nothing against it
  */
 public record Claim(
         StageSetup setup,
@@ -31,9 +36,34 @@ public record Claim(
         Hash256 input,
         @Nullable Choice choice,
         Hash256 output,
-        Hash256 logits) {
+        Hash256 logits,
+        List<Help> helpers) {
+    /** Groups come and go while a sequence lives, so this is more than one group's size. */
+    public static final int MAX_HELPERS = 1024;
+
+    private static final int HAS_CHOICE = 1;
+    private static final int HAS_HELPERS = 2;
+
+    /**
+     * @param positions how many of the claim's positions the node had a share of
+     * @param exact whether it adds in the order that the setup names
+     */
+    public record Help(NodeId node, int positions, boolean exact) {
+        public Help {
+            requireRange("positions of a helper", positions, 1, Frame.Activation.MAX_POSITION);
+        }
+    }
+
     public Claim {
+        helpers = List.copyOf(helpers);
+        requireRange("helpers", helpers.size(), 0, MAX_HELPERS);
+        helpers.forEach(help -> requireRange("positions of a helper", help.positions(), 1, length));
         requireRange("positions of a claim", length, 1, Frame.Activation.MAX_POSITION);
+    }
+
+    /** The claim of a node that computed alone. */
+    public Claim(StageSetup setup, int length, Hash256 input, @Nullable Choice choice, Hash256 output, Hash256 logits) {
+        this(setup, length, input, choice, output, logits, List.of());
     }
 
     /** The claim of layers that choose no tokens. */
@@ -45,6 +75,10 @@ public record Claim(
     public static Claim about(StageSetup setup, int length, Hash256 input, @Nullable Choosing choosing) {
         return new Claim(
                 setup, length, input, choosing == null ? null : choosing.summary(), HashChain.EMPTY, HashChain.EMPTY);
+    }
+
+    public Claim helpedBy(List<Help> others) {
+        return new Claim(setup, length, input, choice, output, logits, others);
     }
 
     /** One hash for all that it says was computed. */
@@ -74,25 +108,45 @@ public record Claim(
     ByteWriter bytes() {
         var out = new ByteWriter();
         setup.write(out);
-        out.putInt(length).putHash(input).putByte(choice == null ? 0 : 1);
+        out.putInt(length)
+                .putHash(input)
+                .putByte((choice == null ? 0 : HAS_CHOICE) | (helpers.isEmpty() ? 0 : HAS_HELPERS));
         if (choice != null) {
             out.putInt(choice.first());
             Fields.putState(out, choice.state());
             out.putHash(choice.hash());
         }
-        return out.putHash(output).putHash(logits);
+        out.putHash(output).putHash(logits);
+        if (!helpers.isEmpty()) {
+            out.putVarint(helpers.size());
+            helpers.forEach(help ->
+                    out.putHash(help.node().hash()).putInt(help.positions()).putByte(help.exact() ? 1 : 0));
+        }
+        return out;
     }
 
     static Claim read(ByteCursor in) {
+        StageSetup setup = StageSetup.read(in);
+        int length = in.readInt("positions");
+        Hash256 input = in.readHash("input");
+        long parts = in.readVarint("parts of a claim", 0, HAS_CHOICE | HAS_HELPERS);
         return new Claim(
-                StageSetup.read(in),
-                in.readInt("positions"),
-                in.readHash("input"),
-                in.readVarint("has a choice", 0, 1) == 0
+                setup,
+                length,
+                input,
+                (parts & HAS_CHOICE) == 0
                         ? null
                         : new Choice(
                                 in.readInt("first chosen position"), Fields.readState(in), in.readHash("choosing")),
                 in.readHash("output"),
-                in.readHash("logits"));
+                in.readHash("logits"),
+                (parts & HAS_HELPERS) == 0 ? List.of() : readHelpers(in));
+    }
+
+    private static List<Help> readHelpers(ByteCursor in) {
+        return Stream.generate(() -> new Help(
+                        new NodeId(in.readHash("helper")), in.readInt("positions"), in.readVarint("exact", 0, 1) == 1))
+                .limit(in.readCount("helpers", MAX_HELPERS, Hash256.SIZE_BYTES))
+                .toList();
     }
 }

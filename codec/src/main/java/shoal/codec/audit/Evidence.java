@@ -34,6 +34,11 @@ public record Evidence(
         if (!claim.isAuthentic()) {
             throw new MalformedException("the claim is not signed by " + node + "; it or its signature was changed");
         }
+        if (!said.helpers().isEmpty()) {
+            throw new MalformedException(
+                    node
+                            + " signed that helpers computed with it, so a false result would not show which of them is at fault");
+        }
         long bytes = rows.stream().mapToLong(ByteBuffer::remaining).sum();
         long rowBytes = bytes / said.length();
         Hash256 chain = HashChain.EMPTY;

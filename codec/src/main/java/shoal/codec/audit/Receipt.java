@@ -70,6 +70,14 @@ public record Receipt(
         return all;
     }
 
+    /** Whether a stage has signed that it had helpers. */
+    public boolean namesHelpers() {
+        return legs.stream()
+                .flatMap(leg -> leg.stages().stream())
+                .map(Share::claim)
+                .anyMatch(signed -> signed != null && !signed.claim().helpers().isEmpty());
+    }
+
     public SignedReceipt signedBy(Signer coordinator) {
         return new SignedReceipt(this, NodeSignature.of(Signed.Purpose.RECEIPT, bytes(), coordinator));
     }

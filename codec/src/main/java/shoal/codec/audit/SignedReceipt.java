@@ -62,7 +62,8 @@ public record SignedReceipt(Receipt receipt, NodeSignature coordinator) {
         }
         requireAuthentic(audit, audit.node(), "the audit");
         Claim second = audit.claim();
-        if (!second.setup().equals(audited.setup()) || second.isAbout(audited) && !second.equals(audited)) {
+        if (!second.setup().equals(audited.setup())
+                || second.isAbout(audited) && !second.result().equals(audited.result())) {
             throw new MalformedException(
                     "the audit of layers " + audited.setup().layers() + " does not confirm their claim");
         }

@@ -1,5 +1,8 @@
 package shoal.verticles.proof;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import java.lang.reflect.RecordComponent;
 import java.nio.ByteBuffer;
 import java.util.Base64;
@@ -9,6 +12,7 @@ import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.audit.Claim;
 import shoal.codec.audit.Evidence;
 import shoal.codec.audit.SignedReceipt;
 import shoal.codec.audit.Verdict;
@@ -40,8 +44,12 @@ public final class ProofJson {
     private static final Map<Class<? extends Record>, String> KINDS =
             Map.of(SignedReceipt.class, "receipt 1", Evidence.class, "evidence 1", Verdict.class, "verdict 1");
 
+    /** Earlier versions do not know a claim's helpers. This kind has them ask for an update, and all other records stay as they were. */
+    private static final String RECEIPT_WITH_HELPERS = "receipt 2";
+
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(asTexts())
+            .addMixIn(Claim.class, OptionalHelpers.class)
             .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
             .enable(MapperFeature.INFER_RECORD_GETTERS_FROM_COMPONENTS_ONLY)
             .enable(
@@ -49,6 +57,12 @@ public final class ProofJson {
                     DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
             .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
             .build();
+
+    private interface OptionalHelpers {
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        @JsonSetter(nulls = Nulls.AS_EMPTY)
+        List<Claim.Help> helpers();
+    }
 
     private ProofJson() {}
 
@@ -86,8 +100,10 @@ public final class ProofJson {
     /** @param record a {@link SignedReceipt}, {@link Evidence} or {@link Verdict} */
     public static ObjectNode write(Record record) {
         ObjectNode fields = JSON.valueToTree(record);
+        boolean hasHelpers =
+                record instanceof SignedReceipt signed && signed.receipt().namesHelpers();
         return JSON.createObjectNode()
-                .put(KIND, Objects.requireNonNull(KINDS.get(record.getClass())))
+                .put(KIND, hasHelpers ? RECEIPT_WITH_HELPERS : Objects.requireNonNull(KINDS.get(record.getClass())))
                 .setAll(fields);
     }
 
@@ -100,7 +116,9 @@ public final class ProofJson {
 
     /** @throws MalformedException naming the field that is missing, unknown or out of bounds */
     public static <T extends Record> T read(JsonNode value, Class<T> type) {
-        if (!is(value, type) || !value.path(KIND).asString().equals(KINDS.get(type))) {
+        if (!is(value, type)
+                || !List.of(Objects.requireNonNull(KINDS.get(type)), RECEIPT_WITH_HELPERS)
+                        .contains(value.path(KIND).asString())) {
             throw new MalformedException("its field " + KIND + " is "
                     + Bounds.abridge(value.path(KIND).toString(), 40) + ", and this version of Shoal reads \""
                     + KINDS.get(type) + "\"; update Shoal");

@@ -215,6 +215,7 @@ final class PipelineStage implements AutoCloseable {
                     instanceof StagePaging.Setback setback) {
                 return failed(head, setback.sessions(), setback.code(), setback.why());
             }
+            witness.computed(head);
             if (isOneEarlyToken(head)) {
                 tokenNanos.accept(System.nanoTime() - computing);
             }

@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -11,9 +12,11 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
+import shoal.bridge.model.StageHelpers;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Claim;
 import shoal.codec.audit.HashChain;
+import shoal.codec.audit.HelpedPositions;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.audit.Transcript;
 import shoal.codec.base.Hash256;
@@ -46,13 +49,20 @@ final class StageWitness {
 
     private static final class Entry {
         final Transcript transcript;
+        final HelpedPositions helped;
         final WeakReference<SequenceMemory> memory;
         final ActivationType input;
         final ActivationType output;
         int rowBytes;
 
-        Entry(Transcript transcript, @Nullable SequenceMemory memory, ActivationType input, ActivationType output) {
+        Entry(
+                Transcript transcript,
+                HelpedPositions helped,
+                @Nullable SequenceMemory memory,
+                ActivationType input,
+                ActivationType output) {
             this.transcript = transcript;
+            this.helped = helped;
             this.memory = new WeakReference<>(memory);
             this.input = input;
             this.output = output;
@@ -90,6 +100,7 @@ final class StageWitness {
     void took(Command.ExecuteTask task, BatchHead head, Batch batch, Map<Long, SequenceMemory> sequences) {
         Frame frame = coming;
         coming = null;
+        stage.helpers().take(); // A trial of the stage's speed may have left some.
         if (frame == null) {
             return;
         }
@@ -123,10 +134,16 @@ final class StageWitness {
         forget(session);
         if (from != null && continues) {
             entries.put(
-                    session, new Entry(from.transcript.fork(slice.firstPosition()), sequences.get(session), in, out));
+                    session,
+                    new Entry(
+                            from.transcript.fork(slice.firstPosition()),
+                            from.helped.fork(slice.firstPosition()),
+                            sequences.get(session),
+                            in,
+                            out));
             inputs.fork(source, session, slice.firstPosition());
         } else if (slice.firstPosition() == 0) {
-            entries.put(session, new Entry(new Transcript(), sequences.get(session), in, out));
+            entries.put(session, new Entry(new Transcript(), new HelpedPositions(), sequences.get(session), in, out));
         }
         long positions = entries.values().stream()
                 .mapToLong(entry -> entry.transcript.length())
@@ -151,6 +168,21 @@ final class StageWitness {
         }
         if (changed) {
             inputs.write(slice.session(), slice.firstPosition(), slice.tokenCount(), rowBytes, rows);
+        }
+    }
+
+    /** The micro-batch has been computed, perhaps with helpers. */
+    void computed(BatchHead head) {
+        List<StageHelpers.Helper> helpers = stage.helpers().take();
+        if (!on || helpers.isEmpty()) {
+            return;
+        }
+        for (Slice slice : head.slices()) {
+            Entry entry = entries.get(slice.session());
+            if (entry != null) {
+                helpers.forEach(helper ->
+                        entry.helped.add(helper.node(), helper.exact(), slice.firstPosition(), slice.tokenCount()));
+            }
         }
     }
 
@@ -218,10 +250,10 @@ final class StageWitness {
                                 entry.input,
                                 entry.output),
                         wish.length());
-        if (claim == null) {
+        if (entry == null || claim == null) {
             throw new CommandException("it has no transcript of " + wish.length() + " positions of this answer");
         }
-        return claim;
+        return claim.helpedBy(entry.helped.upTo(wish.length()));
     }
 
     /** @throws CommandException if they are not kept */

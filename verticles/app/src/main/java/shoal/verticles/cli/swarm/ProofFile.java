@@ -130,7 +130,12 @@ final class ProofFile {
                     + (receipt.endToken() != null && leg == receipt.legs().getLast()
                             ? ", the end token included:"
                             : ":"));
-            leg.stages().forEach(share -> lines.add(share(share, leg)));
+            for (Receipt.Share share : leg.stages()) {
+                lines.add(share(share, leg));
+                if (share.claim() != null) {
+                    helpers(share.claim().claim());
+                }
+            }
         }
         if (model != null) {
             model.recompute(receipt);
@@ -140,6 +145,14 @@ final class ProofFile {
                     "! The signatures show which machines vouch for the answer. Add --model MODEL to recompute it here.");
         }
         lines.add("! Anybody can make a key: compare the ids with those of 'shoal status --json'.");
+    }
+
+    private void helpers(Claim claim) {
+        for (Claim.Help help : claim.helpers()) {
+            lines.add("      with node " + help.node().toShortHex() + ", which had a share of " + help.positions()
+                    + " of these " + claim.length() + " positions"
+                    + (help.exact() ? "" : "; its kernels give other bits"));
+        }
     }
 
     private static String share(Receipt.Share share, Receipt.Leg leg) {

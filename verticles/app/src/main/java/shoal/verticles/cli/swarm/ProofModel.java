@@ -112,6 +112,9 @@ final class ProofModel implements AutoCloseable {
                 .map(Receipt.Share::claim)
                 .allMatch(signed ->
                         signed != null && Recomputation.canRepeat(signed.claim().setup()));
+        if (receipt.namesHelpers()) {
+            return ". That convicts no node: a stage took values from helpers, which may be wrong or give other bits";
+        }
         return exact && receipt.legs().size() == 1
                 ? ""
                 : ". That convicts no node: stages changed on the way, signed nothing, or have kernels that give other bits";
