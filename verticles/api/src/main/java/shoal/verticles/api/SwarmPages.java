@@ -8,6 +8,7 @@ import shoal.codec.audit.Verdict;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.page.GroupJson;
 import shoal.verticles.bus.Local;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
@@ -71,6 +72,7 @@ final class SwarmPages {
                             .put("way", link.way())
                             .put("why", link.why()));
         }
+        GroupJson.write(all.putArray("groups"), state.groups());
         audits(all.putObject("audits"), state.audits());
         return all;
     }
@@ -90,6 +92,8 @@ final class SwarmPages {
                     .put("evidence", verdict.evidence())
                     .set("verdict", ProofJson.write(verdict));
         }
+        ArrayNode excluded = json.put("dissolved", audits.dissolved()).putArray("excluded");
+        audits.excluded().forEach(node -> excluded.add(node.toHex()));
     }
 
     static ObjectNode plan(Local.PlanTold plan) {
@@ -139,6 +143,22 @@ final class SwarmPages {
                     .put("tokens_out", stage.tokensOut())
                     .put("hash_out", hex(stage.hashOut()))
                     .put("trouble", stage.trouble());
+        }
+        ArrayNode helpers = json.putArray("helpers");
+        for (Local.ProvenHelper helper : proof.helpers()) {
+            ObjectNode entry = helpers.addObject()
+                    .put("node", helper.member().node().toHex())
+                    .put("leader", helper.leader().toHex())
+                    .put("state", helper.member().part().text())
+                    .put("share", helper.member().share())
+                    .put("trouble", helper.member().trouble());
+            entry.set("layers", layers(helper.layers()));
+            entry.putArray("tokens_by_leader")
+                    .add(helper.byLeader().least())
+                    .add(helper.byLeader().most());
+            entry.putArray("tokens_by_helper")
+                    .add(helper.byHelper().least())
+                    .add(helper.byHelper().most());
         }
         proof.promptTokens().forEach(json.putArray("prompt_tokens")::add);
         proof.tokens().forEach(json.putArray("tokens")::add);

@@ -1,6 +1,9 @@
 package shoal.verticles.api;
 
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 import shoal.codec.expert.ExpertCounts;
@@ -42,6 +45,7 @@ final class WorkMetrics {
         head(text, "shoal_accepted_tokens_total", "counter", "Draft tokens that were accepted");
         models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
         experts(text, work);
+        groups(text, work);
         audits(text, work.audits());
         return text.toString();
     }
@@ -123,6 +127,92 @@ final class WorkMetrics {
         }
     }
 
+    private static void groups(StringBuilder text, Local.Work work) {
+        var groups = new LinkedHashMap<String, Local.GroupState>();
+        for (Local.ModelWork model : work.models()) {
+            for (Local.StageWork stage : model.stages()) {
+                groups.put(
+                        "model=\"%s\",layers=\"%s\",leader=\"%s\""
+                                .formatted(
+                                        escaped(model.model()),
+                                        stage.layers(),
+                                        stage.node().toHex()),
+                        work.groups().stream()
+                                .filter(group -> group.layers().equals(stage.layers()))
+                                .findFirst()
+                                .orElseGet(() -> alone(stage)));
+            }
+        }
+        groups(
+                text,
+                groups,
+                "members",
+                "Nodes that have a share of a stage, the leader included",
+                group -> group.members().stream()
+                        .filter(member -> member.share() > 0)
+                        .count());
+        groups(
+                text,
+                groups,
+                "gain_ratio",
+                "A group's speed over its leader's own; 0 while it is not known",
+                Local.GroupState::gain);
+        groups(
+                text,
+                groups,
+                "token_seconds",
+                "Median time of a group's recent tokens",
+                group -> group.tokenNanos() / 1e9);
+        groups(
+                text,
+                groups,
+                "exchange_seconds",
+                "Median time of a group's recent exchanges, with the wait for slower members",
+                group -> group.exchangeNanos() / 1e9);
+        members(text, groups, "share_ratio", "A member's share of each token", Local.GroupMember::share);
+        groups.values().removeIf(group -> group.members().size() == 1);
+        members(
+                text,
+                groups,
+                "tokens_total",
+                "Tokens that a member had a share of since its group formed",
+                Local.GroupMember::tokens);
+    }
+
+    /** A stage without helpers counts as a group of one, so that its graphs have no gaps. */
+    private static Local.GroupState alone(Local.StageWork stage) {
+        var leader = new Local.GroupMember(stage.node(), Local.GroupMember.Part.LEADING, 1, 0, 0, "");
+        return new Local.GroupState(stage.layers(), List.of(leader), 0, 0, 0, 1);
+    }
+
+    /** @param groups by their labels */
+    private static void groups(
+            StringBuilder text,
+            Map<String, Local.GroupState> groups,
+            String name,
+            String help,
+            Function<Local.GroupState, Object> value) {
+        head(text, "shoal_group_" + name, "gauge", help);
+        groups.forEach((labels, group) -> line(text, "shoal_group_%s{%s} %s", name, labels, value.apply(group)));
+    }
+
+    private static void members(
+            StringBuilder text,
+            Map<String, Local.GroupState> groups,
+            String name,
+            String help,
+            Function<Local.GroupMember, Object> value) {
+        head(text, "shoal_group_" + name, name.endsWith("_total") ? "counter" : "gauge", help);
+        groups.forEach((labels, group) -> group.members()
+                .forEach(member -> line(
+                        text,
+                        "shoal_group_%s{%s,node=\"%s\"} %s",
+                        name,
+                        labels,
+                        member.node().toHex(),
+                        value.apply(member))));
+    }
+
     private static void audits(StringBuilder text, Local.AuditState audits) {
         counter(
                 text,
@@ -140,6 +230,11 @@ final class WorkMetrics {
                 "Positions that audits have recomputed, each stage counted",
                 audits.positions());
         counter(text, "shoal_audit_redone_total", "How often an answer was redone after a checkpoint", audits.redos());
+        counter(
+                text,
+                "shoal_audit_dissolved_total",
+                "Groups that were dissolved for a false result",
+                audits.dissolved());
         head(text, "shoal_audit_liar", "gauge", "1 for each node that is barred for a false result");
         audits.liars()
                 .forEach(verdict -> line(

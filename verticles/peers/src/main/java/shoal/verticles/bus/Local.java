@@ -545,7 +545,8 @@ public sealed interface Local {
             int generations,
             List<NodeState> nodes,
             boolean waitsForNodes,
-            AuditState audits)
+            AuditState audits,
+            List<GroupState> groups)
             implements Local {
         public SwarmState(
                 @Nullable String model,
@@ -555,7 +556,7 @@ public sealed interface Local {
                 String trouble,
                 int generations,
                 List<NodeState> nodes) {
-            this(model, facts, ready, accepting, trouble, generations, nodes, false, AuditState.NONE);
+            this(model, facts, ready, accepting, trouble, generations, nodes, false, AuditState.NONE, List.of());
         }
     }
 
@@ -564,7 +565,7 @@ public sealed interface Local {
      *
      * @param layers that are loaded
      * @param epoch of the pipeline that it computes for, null if it computes for none
-     * @param state ready, serving, standby or idle
+     * @param state ready, serving, helping, standby or idle
      * @param name in the swarm's roster; empty without one
      * @param stages the layers that it computes now
      */
@@ -582,6 +583,47 @@ public sealed interface Local {
             List<LayerRange> stages,
             List<Result.Link> links) {}
 
+    /**
+     * Nodes that compute one stage together, as they reported a few seconds ago at most.
+     *
+     * @param members the leader first
+     * @param tokenNanos the median of recent tokens; this and the next are 0 before the first
+     * @param exchangeNanos the median of their exchanges, with the wait for slower members
+     * @param gain the group's speed over the leader's own; 0 while it is not known
+     */
+    record GroupState(
+            LayerRange layers,
+            List<GroupMember> members,
+            long tokenNanos,
+            long exchangeNanos,
+            int exchanges,
+            double gain) {
+        public NodeId leader() {
+            return members.getFirst().node();
+        }
+    }
+
+    /**
+     * @param share of a token at present, 0 to 1
+     * @param tokens that it had a share of, as the leader counts
+     * @param ownTokens the same by its own count
+     * @param trouble why it is not linked, else empty
+     */
+    record GroupMember(NodeId node, Part part, double share, long tokens, long ownTokens, String trouble) {
+        public enum Part {
+            LEADING,
+            HELPING,
+            /** It is linked, but the leader gives it no rows at present. */
+            WAITING,
+            FETCHING,
+            UNLINKED;
+
+            public String text() {
+                return name().toLowerCase(Locale.ROOT);
+            }
+        }
+    }
+
     /** A coordinator's question for a stage's transcripts. */
     record AskWitness(NodeId from, AuditMessage question) implements Local {}
 
@@ -596,9 +638,19 @@ public sealed interface Local {
      * @param confirmed claims of stages that an audit has confirmed
      * @param positions that were recomputed, each stage counted
      * @param redos how often an answer was redone
+     * @param dissolved how many groups gave a false result
+     * @param excluded the nodes that compute in no group because of that, or because they lied
      */
-    record AuditState(int percent, long checkpoints, long confirmed, long positions, long redos, List<Verdict> liars) {
-        public static final AuditState NONE = new AuditState(0, 0, 0, 0, 0, List.of());
+    record AuditState(
+            int percent,
+            long checkpoints,
+            long confirmed,
+            long positions,
+            long redos,
+            List<Verdict> liars,
+            long dissolved,
+            List<NodeId> excluded) {
+        public static final AuditState NONE = new AuditState(0, 0, 0, 0, 0, List.of(), 0, List.of());
     }
 
     /** What have stages and the ways between them done so far? */
@@ -610,9 +662,11 @@ public sealed interface Local {
      * @param models one for each model that is served
      * @param nodes how many are in each state, by the names of {@link NodeState#state}
      */
-    record Work(List<ModelWork> models, AuditState audits, Duty duty, Map<String, Integer> nodes) implements Local {
+    record Work(
+            List<ModelWork> models, AuditState audits, Duty duty, Map<String, Integer> nodes, List<GroupState> groups)
+            implements Local {
         /** The work of a process without a coordinator. */
-        public static final Work NONE = new Work(List.of(), AuditState.NONE, Duty.NOT_READY, Map.of());
+        public static final Work NONE = new Work(List.of(), AuditState.NONE, Duty.NOT_READY, Map.of(), List.of());
     }
 
     /** Says what a coordinator does with a request for its model. */
@@ -708,6 +762,7 @@ public sealed interface Local {
             List<String> bootstrap,
             List<ProvenFile> files,
             List<ProvenStage> stages,
+            List<ProvenHelper> helpers,
             List<Integer> promptTokens,
             List<Integer> tokens,
             String trouble)
@@ -716,6 +771,16 @@ public sealed interface Local {
     /** A file of the model, and the nodes that should have its layers loaded. */
     record ProvenFile(
             String name, LayerRange layers, Hash256 piecesRoot, Hash256 infoHash, long size, List<NodeId> nodes) {}
+
+    /**
+     * What a helper and its leader counted during the generation. They are asked at slightly different times while other work may go on, so
+     * each count is a range.
+     *
+     * @param member as it was afterwards
+     */
+    record ProvenHelper(LayerRange layers, NodeId leader, GroupMember member, Rise byLeader, Rise byHelper) {
+        public record Rise(long least, long most) {}
+    }
 
     /** One stage and its note. */
     record ProvenStage(

@@ -156,6 +156,11 @@ final class AuditedAnswer {
         }
 
         @Override
+        public void helpedInexactly() {
+            listener.helpedInexactly();
+        }
+
+        @Override
         public void finished(Frame.StopReason reason) {
             if (counts()) {
                 feed(new Input.Ended(reason));
@@ -208,8 +213,12 @@ final class AuditedAnswer {
     void spoil(NodeId node, String why) {
         Attempt now = attempt;
         if (now != null && (now.served.pipeline().runsOn(node) || now.hasMoved)) {
-            feed(new Input.Spoiled(why));
+            spoil(why);
         }
+    }
+
+    void spoil(String why) {
+        feed(new Input.Spoiled(why));
     }
 
     void fail(ErrorCode code, String message) {

@@ -1,6 +1,7 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.security.SecureRandom;
 import java.util.Comparator;
@@ -8,14 +9,18 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.audit.AuditDraw;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Checkpoints;
+import shoal.codec.audit.Claim;
 import shoal.codec.audit.Evidence;
 import shoal.codec.audit.Receipt;
 import shoal.codec.audit.SignedClaim;
@@ -53,6 +58,7 @@ final class Audits {
     private final Listener listener;
     private final AuditCalls calls;
     private final Liars liars;
+    private final GroupTrust trust;
     private final SecureRandom random = new SecureRandom();
     private final AuditDraw draw;
     private final ReplayLog inputs;
@@ -63,6 +69,12 @@ final class Audits {
     private final Set<NodeId> toldUnauditable = new HashSet<>();
     private boolean transcribes;
     private Future<?> transcribed = Future.succeededFuture();
+
+    /** Answers wait for this while groups are dissolved. */
+    private Future<?> dissolved = Future.succeededFuture();
+
+    private @Nullable Groups groups;
+    private long dissolutions;
     private long keys;
     private long checkpoints;
     private long confirmed;
@@ -93,13 +105,18 @@ final class Audits {
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();
+        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers);
         liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
             @Override
             public void barred(NodeId node, String why) {
                 // The pipeline stops first, so that nothing is redone on the liar.
                 generations.suspend(node, "node " + node.toShortHex() + " is barred");
-                List.copyOf(answers.values())
-                        .forEach(answer -> answer.spoil(node, "node " + node.toShortHex() + " lied"));
+                String lied = "node " + node.toShortHex() + " lied";
+                if (trust.wasHelper(node)) {
+                    dissolve(List.of(node), lied);
+                } else {
+                    List.copyOf(answers.values()).forEach(answer -> answer.spoil(node, lied));
+                }
                 listener.barred(node, why);
             }
 
@@ -117,6 +134,15 @@ final class Audits {
 
     Liars liars() {
         return liars;
+    }
+
+    GroupTrust trust() {
+        return trust;
+    }
+
+    void oversee(Groups given) {
+        groups = given;
+        given.overseeWith(trust);
     }
 
     boolean isOn() {
@@ -157,13 +183,13 @@ final class Audits {
         answers.remove(session);
     }
 
-    /** Completes when the stages keep transcripts. Without audits they begin to at the first receipt. */
+    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they begin to at the first receipt. */
     Future<?> transcribing(Served served) {
         if (!transcribes) {
             transcribes = true;
             transcribed = joined(served.number(), served.pipeline());
         }
-        return transcribed;
+        return dissolved.transform(_ -> transcribed);
     }
 
     /** The stages of a pipeline have taken their tasks. It never fails: a node that has not heard shows at the next checkpoint. */
@@ -242,6 +268,40 @@ final class Audits {
         return liars.convict(evidence, right);
     }
 
+    /** A claim with helpers is false, and nothing shows which member is at fault. From now on each of them signs alone. */
+    void refute(SignedClaim signed) {
+        List<NodeId> members = Stream.concat(
+                        Stream.of(signed.node()),
+                        signed.claim().helpers().stream().map(Claim.Help::node))
+                .toList();
+        if (trust.excluded().containsAll(members)) {
+            return; // Another answer's audit has found it already.
+        }
+        String why = "the group of layers " + signed.claim().setup().layers() + " gave a false result";
+        LOG.warn(
+                "{}. No node is barred; {} compute in no group for {} hours",
+                why,
+                members.stream().map(NodeId::toShortHex).collect(Collectors.joining(", ")),
+                GroupTrust.EXCLUSION.toHours());
+        dissolutions++;
+        generations.purgePrefixes();
+        dissolve(members, why);
+    }
+
+    /** All answers stop, since any may share a prefix with a wrong one. They are redone once the leaders have their new orders. */
+    private void dissolve(List<NodeId> members, String why) {
+        trust.exclude(members);
+        Groups all = Objects.requireNonNull(groups);
+        Promise<Void> done = Promise.promise();
+        dissolved = done.future();
+        List.copyOf(answers.values()).forEach(answer -> answer.spoil(why));
+        all.refresh().onComplete(_ -> {
+            generations.dropKept();
+            done.complete();
+            all.review();
+        });
+    }
+
     /** One of these is at fault. The one that was among the suspects most often makes room for a spare. */
     void doubt(List<NodeId> suspects, String why) {
         doubts.keySet().retainAll(members.ids());
@@ -281,7 +341,14 @@ final class Audits {
 
     Local.AuditState state() {
         return new Local.AuditState(
-                profile.audit().effectivePercent(), checkpoints, confirmed, positions, redos, liars.verdicts());
+                profile.audit().effectivePercent(),
+                checkpoints,
+                confirmed,
+                positions,
+                redos,
+                liars.verdicts(),
+                dissolutions,
+                trust.excluded().stream().sorted().toList());
     }
 
     // -------------------------------------------------------------------------------------------- small

@@ -65,7 +65,14 @@ public final class CoordinatorVerticle extends VerticleBase {
         upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, commands);
         upkeep.generations().traceWith(tracer);
         status = new SwarmStatus(
-                bus, commands, profile, endpoint.nodeId(), upkeep.members(), upkeep.watch(), upkeep::pipeline);
+                bus,
+                commands,
+                profile,
+                endpoint.nodeId(),
+                upkeep.members(),
+                upkeep.watch(),
+                upkeep::pipeline,
+                this::groups);
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
         var pictures = new Pictures(vertx, endpoint, profile, projectors, upkeep::pipeline);
@@ -80,12 +87,12 @@ public final class CoordinatorVerticle extends VerticleBase {
         bus.answerLocally(
                 Addresses.WORK,
                 _ -> Future.succeededFuture(new Local.Work(
-                        upkeep.generations().work(), upkeep.audits().state(), duty(), status.nodeCounts())));
+                        upkeep.generations().work(), upkeep.audits().state(), duty(), status.nodeCounts(), groups())));
         upkeep.generations().answerForGatekeeper(bus, () -> serving().model());
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(Addresses.PROOF, wish -> {
             Requests.Serving serving = serving();
-            return new Proving(upkeep.generations(), commands, profile)
+            return new Proving(upkeep.generations(), upkeep.groups(), commands, profile)
                     .prove(serving.model(), serving.pipeline(), wish);
         });
         endpoint.onStream(StreamKind.JOURNAL, this::serveJournal);
@@ -154,6 +161,9 @@ public final class CoordinatorVerticle extends VerticleBase {
     private void work(int term) {
         Frame.JournalPlaced before = journal.placed();
         inherits = before != null; // else requests are taken as soon as the swarm is said to be ready
+        if (before != null) {
+            upkeep.generations().succeed(before.order());
+        }
         upkeep.generations().work(term);
         upkeep.work(before);
     }
@@ -267,6 +277,12 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.generations().running(),
                 machines,
                 upkeep.waitsForNodes(),
-                upkeep.audits().state());
+                upkeep.audits().state(),
+                groups());
+    }
+
+    private List<Local.GroupState> groups() {
+        Pipeline through = upkeep.pipeline();
+        return through == null ? List.of() : GroupStates.of(upkeep.groups().formed(), through);
     }
 }

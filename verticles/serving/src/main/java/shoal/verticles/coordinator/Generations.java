@@ -52,6 +52,9 @@ final class Generations implements Served.Wires {
     /** The prefix cache keeps the KV caches of this many finished generations. */
     private static final int MAX_KEPT = 16;
 
+    /** Begins the order in the journal once there were inexact helpers, so that a successor knows. */
+    private static final String INEXACT = "inexact helpers ";
+
     private final Vertx vertx;
     private final Peers endpoint;
     private final Commands commands;
@@ -68,6 +71,7 @@ final class Generations implements Served.Wires {
     private @Nullable DraftModel draft;
     private @Nullable Audits audits;
     private Tracer tracer = Tracer.OFF;
+    private boolean hadInexactHelpers;
     private int term = 1;
     private int stagesContext = Integer.MAX_VALUE;
 
@@ -151,6 +155,9 @@ final class Generations implements Served.Wires {
          */
         default void moved(Pipeline now, boolean exact) {}
 
+        /** A helper that adds in another order may compute for it from here on, or has computed a prefix that it may share. */
+        default void helpedInexactly() {}
+
         void finished(Frame.StopReason reason);
 
         void failed(ErrorCode code, String message);
@@ -215,6 +222,28 @@ final class Generations implements Served.Wires {
 
     void purgePrefixes() {
         models.values().forEach(Served::purgePrefixes);
+    }
+
+    void dropKept() {
+        models.values().forEach(Served::dropKept);
+    }
+
+    /** Groups have changed, or are about to. */
+    void reviewHelpers() {
+        models.values().forEach(Served::reviewHelpers);
+    }
+
+    /** This coordinator goes on where another has stopped. @param order the last one in the journal */
+    void succeed(String order) {
+        hadInexactHelpers |= order.startsWith(INEXACT);
+        if (audits != null) {
+            audits.trust().succeed(order.startsWith(INEXACT));
+        }
+    }
+
+    /** Whether an inexact helper has ever been ordered here, or by a coordinator before. */
+    boolean hadInexactHelpers() {
+        return hadInexactHelpers;
     }
 
     void listen(Course listener) {
@@ -494,6 +523,11 @@ final class Generations implements Served.Wires {
     }
 
     @Override
+    public boolean mayHaveInexactHelpers(Pipeline through) {
+        return audits != null && audits.trust().mayBeInexact(through.nodes());
+    }
+
+    @Override
     public boolean trusts(NodeId node) {
         return profile.coordinator().trusts(node);
     }
@@ -540,7 +574,8 @@ final class Generations implements Served.Wires {
             stagesContext = served.contextLength();
         }
         if (models.containsValue(served)) {
-            course.placed(served.pipeline(), order);
+            hadInexactHelpers |= mayHaveInexactHelpers(served.pipeline());
+            course.placed(served.pipeline(), hadInexactHelpers ? INEXACT + order.hashCode() : order);
         }
     }
 

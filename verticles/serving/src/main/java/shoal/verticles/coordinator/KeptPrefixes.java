@@ -61,6 +61,9 @@ final class KeptPrefixes {
     /** Whether sequences in memory may have been computed in another order. Nothing is written then. */
     private boolean mixed;
 
+    /** The same for values of an inexact helper, which the order does not name. */
+    private boolean inexact;
+
     KeptPrefixes(
             Peers peers,
             Profile profile,
@@ -91,6 +94,10 @@ final class KeptPrefixes {
         mixed = scheduler.size() > 0 && (mixed || !before.isEmpty() && !before.equals(order));
         stages = new PipelinePrefixes(peers, profile, number, now, barred);
         vertx.runOnContext(_ -> joined.tryComplete()); // The scheduler hears of the stages first.
+    }
+
+    void helpedInexactly(boolean may) {
+        inexact = may;
     }
 
     void submit(Scheduler.Request request) {
@@ -181,7 +188,7 @@ final class KeptPrefixes {
     void read(long session) {
         Scheduler.Request request = unread.isEmpty() ? null : unread.remove(session);
         PipelinePrefixes through = stages;
-        if (request != null && through != null && !mixed) {
+        if (request != null && through != null && !mixed && !inexact) {
             subject(request).onSuccess(subject -> through.keep(subject, session));
         }
     }

@@ -134,6 +134,10 @@ final class PipelineCheck {
                                             && choice.first() <= length
                                             && choice.state()
                                                     .equals(answer.states().apply(choice.first())));
+                    if (!audits.trust().allows(hop.node().id(), claim.helpers())) {
+                        return Future.failedFuture(
+                                "node " + hop.node().id().toShortHex() + " signed for helpers that it was not given");
+                    }
                     return fits
                             ? audits.calls().authentic(reply.claim(), hop.node().id())
                             : Future.failedFuture("node " + hop.node().id().toShortHex()
@@ -190,7 +194,7 @@ final class PipelineCheck {
                             // cannot be compared.
                             if (second.claim().output().equals(expected)
                                     && (!second.claim().isAbout(claim)
-                                            || second.claim().equals(claim))) {
+                                            || second.claim().result().equals(claim.result()))) {
                                 audit.confirmed(second);
                                 audits.confirmed(entry);
                             } else {

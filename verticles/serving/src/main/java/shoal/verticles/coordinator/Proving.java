@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
@@ -28,11 +29,13 @@ final class Proving {
     private static final int TRACE_SECONDS = 90;
 
     private final Generations generations;
+    private final Groups groups;
     private final Commands commands;
     private final Profile profile;
 
-    Proving(Generations generations, Commands commands, Profile profile) {
+    Proving(Generations generations, Groups groups, Commands commands, Profile profile) {
         this.generations = generations;
+        this.groups = groups;
         this.commands = commands;
         this.profile = profile;
     }
@@ -42,12 +45,29 @@ final class Proving {
         through.hops().forEach(hop -> nodes.add(hop.node().id()));
         List<Integer> prompt = model.tokens(
                 wish.prompt(), wish.tokens(), Sampling.GREEDY, model.config().contextLength());
-
-        return toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class)
+        boolean hasGroups = !groups.formed().isEmpty();
+        var rounds = new ArrayList<List<Groups.Formed>>();
+        Supplier<Future<?>> countTwice = () -> hasGroups
+                ? groups.refresh()
+                        .map(rounds::add)
+                        .compose(_ -> groups.refresh())
+                        .map(rounds::add)
+                : Future.succeededFuture();
+        return countTwice
+                .get()
+                .compose(_ -> toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class))
                 .compose(_ -> generate(model, through, prompt, wish.tokens()))
+                .compose(done -> countTwice.get().map(done))
                 .compose(done -> toAll(nodes, new Command.Trace(0), Result.Receipts.class)
                         .compose(receipts -> toAll(nodes, new Command.GetCapabilities(), Result.Capabilities.class)
-                                .map(capabilities -> proof(model, through, prompt, done, receipts, capabilities))));
+                                .map(capabilities -> proof(
+                                        model,
+                                        through,
+                                        prompt,
+                                        done,
+                                        receipts,
+                                        capabilities,
+                                        hasGroups ? GroupStates.during(rounds, through) : List.of()))));
     }
 
     /** A generation that is over. @param trouble why it broke, else empty */
@@ -103,7 +123,8 @@ final class Proving {
             List<Integer> prompt,
             Done done,
             Map<NodeId, Result.Receipts> receipts,
-            Map<NodeId, Result.Capabilities> capabilities) {
+            Map<NodeId, Result.Capabilities> capabilities,
+            List<Local.ProvenHelper> helpers) {
         var files = new ArrayList<Local.ProvenFile>();
         for (Pipeline.Hop hop : through.hops()) {
             ModelManifest.Shard shard = hop.shard();
@@ -151,6 +172,7 @@ final class Proving {
                 profile.bootstrapEndpoints().stream().map(Endpoint::toString).toList(),
                 files,
                 stages,
+                helpers,
                 prompt,
                 done.tokens(),
                 done.trouble());

@@ -363,7 +363,7 @@ final class Requests {
                 TraceContext.parse(form.path(TraceContext.HEADER).asString("")));
         var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
         told.isChat = form.path("chat").asBoolean(false);
-        told.moved(now.pipeline(), answer.isExact());
+        told.moved(now.pipeline(), answer.isExact() && !generations.hadInexactHelpers());
         var tokens = new ArrayList<>(begun.prompt());
         SamplingState state = SamplingState.START;
         for (Frame.JournalToken token : answer.tokens()) {
@@ -501,6 +501,11 @@ final class Requests {
             pipeline = now;
             exact &= isExact;
             recoveries++;
+        }
+
+        @Override
+        public void helpedInexactly() {
+            exact = false;
         }
 
         @Override

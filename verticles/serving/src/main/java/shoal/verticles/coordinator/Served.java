@@ -76,6 +76,10 @@ final class Served {
 
     private @Nullable Promise<Void> proof;
     private List<Integer> roundedAfter = List.of();
+
+    /** Whether sequences in the stages' memory may have values of an inexact helper. */
+    private boolean inexact;
+
     private boolean stands;
     private int contextLength = Integer.MAX_VALUE;
     private boolean joined;
@@ -117,6 +121,9 @@ final class Served {
         /** Whether a node was convicted of a false result. */
         boolean isBarred(NodeId node);
 
+        /** Whether a helper that adds in another order may compute for one of the stages now. */
+        boolean mayHaveInexactHelpers(Pipeline through);
+
         /** The term under which this coordinator works. */
         int term();
 
@@ -150,6 +157,11 @@ final class Served {
             this.trace = trace;
             this.listener = listener;
             this.through = through;
+        }
+
+        void helpedInexactly() {
+            exact = false;
+            listener.helpedInexactly();
         }
     }
 
@@ -255,13 +267,39 @@ final class Served {
     }
 
     void submit(Scheduler.Request request, Generations.Listener listener) {
-        running.put(request.session(), new Running(listener, pipeline, trace(request, listener)));
+        reviewHelpers();
+        var generation = new Running(listener, pipeline, trace(request, listener));
+        running.put(request.session(), generation);
+        if (inexact) {
+            generation.helpedInexactly();
+        }
         queued++;
         if (listener.isTranscribed()) {
             // It neither reads a prefix from the disks nor writes one: no stage could vouch for it.
             driver.feed(new Input.SubmitTranscribed(request));
         } else {
             prefixes.submit(request);
+        }
+    }
+
+    /**
+     * From the order of an inexact helper on, no answer is exact and no prefix is written. Its values outlive it in running sequences, their
+     * copies and the prefix cache. So that ends only when it is gone and nothing runs, and the prefix cache is dropped then.
+     */
+    void reviewHelpers() {
+        boolean may = wires.mayHaveInexactHelpers(pipeline);
+        if (may == inexact || !may && !running.isEmpty()) {
+            return;
+        }
+        inexact = may;
+        prefixes.helpedInexactly(may);
+        if (!may) {
+            dropKept();
+            return;
+        }
+        running.values().forEach(Running::helpedInexactly);
+        if (joined) {
+            tellPlaced();
         }
     }
 
@@ -352,6 +390,7 @@ final class Served {
         paging.moveTo(now.epoch());
         pace = new Pace();
         joined = false;
+        reviewHelpers();
         route = null;
         join(now)
                 .onSuccess(accepted -> {

@@ -123,17 +123,22 @@ final class StageAudit {
         });
     }
 
-    /** Recomputes a claim on this machine, and bars its node if it is false. Completes with whether it was. */
+    /** Recomputes a claim on this machine, and if it is false bars its node, or dissolves its group. Completes with whether it was. */
     Future<Boolean> judge(SignedClaim signed, @Nullable Choosing choosing) {
         Claim claim = signed.claim();
         var input = new ArrayList<ByteBuffer>();
-        return advance(new Progress(null), claim, choosing, input::add)
-                .compose(own -> own.claim().result().equals(claim.result())
-                        ? Future.succeededFuture(false)
-                        : audits.convict(
-                                        new Evidence(model.name(), signed, choosing, input),
-                                        own.claim().result())
-                                .transform(_ -> Future.succeededFuture(true)));
+        return advance(new Progress(null), claim, choosing, input::add).compose(own -> {
+            Hash256 right = own.claim().result();
+            if (right.equals(claim.result())) {
+                return Future.succeededFuture(false);
+            }
+            if (!claim.helpers().isEmpty()) {
+                audits.refute(signed);
+                return Future.succeededFuture(true);
+            }
+            return audits.convict(new Evidence(model.name(), signed, choosing, input), right)
+                    .transform(_ -> Future.succeededFuture(true));
+        });
     }
 
     private Future<SignedClaim> compute(Progress by, Claim claim, @Nullable Choosing choosing) {
@@ -174,7 +179,7 @@ final class StageAudit {
                     before,
                     rows);
             return audits.recompute(by.auditor, wish).compose(signed -> {
-                if (!signed.claim().isAbout(wanted)) {
+                if (!signed.claim().isAbout(wanted) || !signed.claim().helpers().isEmpty()) {
                     return Future.failedFuture("the auditor computed something else than it was asked to");
                 }
                 audits.recomputed(count);

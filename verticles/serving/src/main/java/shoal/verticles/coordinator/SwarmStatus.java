@@ -39,6 +39,7 @@ final class SwarmStatus {
     private final Members members;
     private final Watch watch;
     private final Supplier<@Nullable Pipeline> pipeline;
+    private final Supplier<List<Local.GroupState>> groups;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
     private Local.ProvidersFound listed = new Local.ProvidersFound(List.of());
 
@@ -49,7 +50,8 @@ final class SwarmStatus {
             NodeId self,
             Members members,
             Watch watch,
-            Supplier<@Nullable Pipeline> pipeline) {
+            Supplier<@Nullable Pipeline> pipeline,
+            Supplier<List<Local.GroupState>> groups) {
         this.bus = bus;
         this.commands = commands;
         this.profile = profile;
@@ -57,6 +59,7 @@ final class SwarmStatus {
         this.members = members;
         this.watch = watch;
         this.pipeline = pipeline;
+        this.groups = groups;
     }
 
     /** Asks every machine that is known or listed in the DHT; takes two seconds at most. */
@@ -100,17 +103,28 @@ final class SwarmStatus {
 
     /** Counts the known nodes by state. It asks no machine, so a spare and an idle node both count as available. */
     Map<String, Integer> nodeCounts() {
-        var counts = new TreeMap<>(Map.of("serving", 0, "available", 0, "leaving", 0, "resting", 0, "barred", 0));
+        var counts = new TreeMap<>(
+                Map.of("serving", 0, "helping", 0, "available", 0, "leaving", 0, "resting", 0, "barred", 0));
         Pipeline through = pipeline.get();
         for (NodeId node : members.ids()) {
             if (!watch.isLost(node)) {
                 counts.merge(
-                        state(node, through != null && through.runsOn(node) ? "serving" : "available"),
+                        state(
+                                node,
+                                through != null && through.runsOn(node)
+                                        ? "serving"
+                                        : helps(node) ? "helping" : "available"),
                         1,
                         Integer::sum);
             }
         }
         return counts;
+    }
+
+    private boolean helps(NodeId node) {
+        return groups.get().stream()
+                .flatMap(group -> group.members().stream())
+                .anyMatch(member -> member.node().equals(node) && member.part() != Local.GroupMember.Part.UNLINKED);
     }
 
     private String state(NodeId node, String whileWorking) {
@@ -139,7 +153,9 @@ final class SwarmStatus {
                 .sorted()
                 .toList();
         String state = machine.role().equals(Role.NODE.text())
-                ? state(machine.node(), serves ? "serving" : layers.isEmpty() ? "idle" : "standby")
+                ? state(
+                        machine.node(),
+                        serves ? "serving" : helps(machine.node()) ? "helping" : layers.isEmpty() ? "idle" : "standby")
                 : "ready";
         return new Local.NodeState(
                 machine.node(),

@@ -101,6 +101,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         members.bar(audits.liars()::isBarred);
         loading = new Loading(endpoint, bus, commands, members, finder);
         groups = new Groups(endpoint, members, new GroupChoice(profile), this::model, this::accepting);
+        audits.oversee(groups);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 

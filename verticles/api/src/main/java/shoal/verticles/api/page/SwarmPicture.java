@@ -49,6 +49,8 @@ final class SwarmPicture {
                 .put("tokens_per_second", rate(now.generatedTokens() - before.generatedTokens(), seconds))
                 .put("hop_ms", now.work() == null ? 0 : now.work().hopMedianMicros() / 1000.0);
         writeMachines(json.putArray("nodes"), now);
+        GroupJson.write(json.putArray("groups"), state.groups());
+        state.audits().excluded().stream().map(NodeId::toHex).forEach(json.putArray("excluded")::add);
         ArrayNode liars = json.putArray("liars");
         state.audits()
                 .liars()

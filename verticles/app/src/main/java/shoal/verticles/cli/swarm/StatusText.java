@@ -5,6 +5,7 @@ import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -17,6 +18,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ErrorLine;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Lays the JSON of {@link SwarmView} out for a terminal. Other machines wrote much of it, so all of it is made printable. */
 final class StatusText {
@@ -73,23 +75,75 @@ final class StatusText {
                     String state = node.path("state").asString();
                     return List.of(
                             "  " + name(node),
-                            state.equals("standby") ? "spare" : state,
+                            state.equals("standby")
+                                    ? "spare"
+                                    : state.equals("helping") && !layers.isEmpty() ? "helping, spare" : state,
                             layers.isEmpty() ? "" : "layers " + layers(layers));
                 })
                 .toList();
-        return (rows.isEmpty() ? head : head + "\n" + table(rows)) + liars(model);
+        return (rows.isEmpty() ? head : head + "\n" + table(rows)) + groups(model) + excluded(model) + liars(model);
+    }
+
+    private static String groups(JsonNode model) {
+        var text = new StringBuilder();
+        for (JsonNode group : model.path("groups")) {
+            var head = new StringJoiner(", ");
+            head.add("  layers " + layers(JsonNodeFactory.instance.arrayNode().add(group.path("layers")))
+                    + " are computed together");
+            if (group.path("gain").asDouble() > 0) {
+                head.add(String.format(
+                        Locale.ROOT,
+                        "%.2f × as fast as alone",
+                        group.path("gain").asDouble()));
+            }
+            if (group.path("exchange_ms").asDouble() > 0) {
+                head.add(String.format(
+                        Locale.ROOT,
+                        "%d exchanges of %.3f ms a token",
+                        group.path("exchanges").asInt(),
+                        group.path("exchange_ms").asDouble()));
+            }
+            List<List<String>> rows = group.path("members")
+                    .valueStream()
+                    .map(member -> List.of(
+                            "    " + nameIn(model, member.path("node")),
+                            member.path("state").asString(),
+                            String.format(
+                                    Locale.ROOT,
+                                    "%3.0f %%",
+                                    100 * member.path("share").asDouble()),
+                            member.path("trouble").asString()))
+                    .toList();
+            text.append("\n").append(head).append("\n").append(table(rows));
+        }
+        return text.toString();
+    }
+
+    private static String excluded(JsonNode model) {
+        JsonNode nodes = model.path("audits").path("excluded");
+        return nodes.isEmpty()
+                ? ""
+                : "\n"
+                        + ErrorLine.printable("  kept out of groups after a false result: "
+                                + nodes.valueStream()
+                                        .map(id -> nameIn(model, id))
+                                        .collect(Collectors.joining(", ")));
+    }
+
+    /** A node that has left is no longer listed, and goes by its id. */
+    private static String nameIn(JsonNode model, JsonNode id) {
+        return name(model.path("nodes")
+                .valueStream()
+                .filter(each -> each.path("id").equals(id))
+                .findFirst()
+                .orElse(JsonNodeFactory.instance.objectNode().set("id", id)));
     }
 
     private static String liars(JsonNode model) {
         var text = new StringBuilder();
         for (JsonNode liar : model.path("audits").path("liars")) {
-            JsonNode node = model.path("nodes")
-                    .valueStream()
-                    .filter(each -> each.path("id").equals(liar.path("id")))
-                    .findFirst()
-                    .orElse(liar);
             text.append("\n")
-                    .append(ErrorLine.printable("  " + name(node) + " is barred since "
+                    .append(ErrorLine.printable("  " + nameIn(model, liar.path("id")) + " is barred since "
                             + liar.path("time").asString("") + ": it "
                             + liar.path("charge").asString("") + "."))
                     .append("\n")

@@ -27,7 +27,7 @@ public final class SwarmChecks {
     /**
      * One line of the table.
      *
-     * @param check the kind: files, DHT, loaded, stages
+     * @param check the kind: files, DHT, loaded, stages, groups
      * @param found in words
      */
     public record Row(String check, String what, boolean ok, String found) {}
@@ -202,6 +202,44 @@ public final class SwarmChecks {
         }
         if (stages.isEmpty()) {
             row("stages", "", false, "the coordinator names none");
+        }
+    }
+
+    /** Checks that each helper is linked, and has itself counted the tokens that its leader counts for it. */
+    void groups() {
+        for (JsonNode helper : proof.path("helpers")) {
+            String what = "layers " + layers(helper);
+            String who = shortened(helper) + " for "
+                    + NodeId.parse(helper.path("leader").asString()).toShortHex() + ": ";
+            String state = helper.path("state").asString();
+            JsonNode credited = helper.path("tokens_by_leader");
+            JsonNode own = helper.path("tokens_by_helper");
+            long tokens = credited.path(0).asLong();
+            if (state.equals("unlinked")) {
+                row(
+                        "groups",
+                        what,
+                        false,
+                        who + "not linked; " + helper.path("trouble").asString());
+            } else if (state.equals("fetching")) {
+                row("groups", what, true, who + "it still fetches its rows");
+            } else if (tokens > own.path(1).asLong()
+                    || own.path(0).asLong() > credited.path(1).asLong()) {
+                row(
+                        "groups",
+                        what,
+                        false,
+                        who + "it counts " + own.path(0).asLong() + " tokens, and the leader " + tokens);
+            } else if (tokens <= 0) {
+                row("groups", what, true, who + "linked, but the leader gave it no rows");
+            } else {
+                row(
+                        "groups",
+                        what,
+                        true,
+                        who + tokens + " tokens, and its own count agrees; its share is now "
+                                + Math.round(100 * helper.path("share").asDouble()) + " %");
+            }
         }
     }
 

@@ -100,6 +100,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         checks.loaded();
         checks.generation();
+        checks.groups();
         print(proof, checks.rows());
         return checks.rows().stream().allMatch(SwarmChecks.Row::ok)
                 ? CommandLine.ExitCode.OK

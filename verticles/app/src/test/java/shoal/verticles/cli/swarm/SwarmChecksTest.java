@@ -25,6 +25,23 @@ class SwarmChecksTest {
         assertEquals(List.of(), wrong(proof()));
     }
 
+    @Test
+    void aHelperMayFetchWaitOrCountOtherWorkMeanwhile() {
+        ObjectNode proof = proof();
+        helper(proof).putArray("tokens_by_leader").add(4).add(6);
+        helper(proof).putArray("tokens_by_helper").add(5).add(7);
+        assertEquals(List.of(), wrong(proof));
+        for (String state : List.of("fetching", "waiting")) {
+            helper(proof)
+                    .put("state", state)
+                    .putArray("tokens_by_leader")
+                    .add(0)
+                    .add(0);
+            helper(proof).putArray("tokens_by_helper").add(0).add(0);
+            assertEquals(List.of(), wrong(proof));
+        }
+    }
+
     static Stream<Arguments> lies() {
         return Stream.of(
                 lie(
@@ -36,6 +53,24 @@ class SwarmChecksTest {
                 lie("stages", "coordinator sent", proof -> stage(proof, 0).put("hash_in", "99".repeat(32))),
                 lie("stages", "coordinator got", proof -> stage(proof, 1).put("hash_out", "99".repeat(32))),
                 lie("stages", "noted nothing", proof -> stage(proof, 1).put("trouble", "the node noted nothing")),
+                lie(
+                        "groups",
+                        "it counts 3 tokens, and the leader 4",
+                        proof -> helper(proof)
+                                .putArray("tokens_by_helper")
+                                .add(3)
+                                .add(3)),
+                lie(
+                        "groups",
+                        "it counts 5 tokens, and the leader 4",
+                        proof -> helper(proof)
+                                .putArray("tokens_by_helper")
+                                .add(5)
+                                .add(5)),
+                lie(
+                        "groups",
+                        "not linked; behind a router",
+                        proof -> helper(proof).put("state", "unlinked").put("trouble", "behind a router")),
                 lie("generation", "a node is gone", proof -> proof.put("trouble", "a node is gone")),
                 lie("stages", "names none", proof -> proof.putArray("stages")));
     }
@@ -59,11 +94,16 @@ class SwarmChecksTest {
         var checks = new SwarmChecks(proof, new Random(1));
         checks.loaded();
         checks.generation();
+        checks.groups();
         return checks.rows().stream().filter(row -> !row.ok()).toList();
     }
 
     private static ObjectNode stage(ObjectNode proof, int stage) {
         return (ObjectNode) proof.path("stages").get(stage);
+    }
+
+    private static ObjectNode helper(ObjectNode proof) {
+        return (ObjectNode) proof.path("helpers").get(0);
     }
 
     private static ObjectNode proof() {
@@ -83,6 +123,14 @@ class SwarmChecksTest {
                     .put("tokens_out", stage == 0 ? 4 : 2)
                     .put("hash_out", stage == 0 ? BETWEEN : ids(4, 5));
         }
+        ObjectNode helper = proof.putArray("helpers")
+                .addObject()
+                .put("node", "02".repeat(32))
+                .put("leader", "00".repeat(32))
+                .put("state", "helping");
+        helper.putArray("layers").add(0).add(0);
+        helper.putArray("tokens_by_leader").add(4).add(4);
+        helper.putArray("tokens_by_helper").add(4).add(4);
         return proof;
     }
 
