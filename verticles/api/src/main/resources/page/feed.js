@@ -10,6 +10,8 @@ import { events } from "./api.js";
  * @typedef {{from: string, to: string, way?: string, why?: string}} Link
  * @typedef {{resident_bytes: number, hits: number, late: number, misses: number}} Experts
  * @typedef {{node: string, layers: Layers, tokens_per_second: number, busy: number, experts?: Experts}} Stage
+ * @typedef {{node: string, state: string, share: number, trouble: string}} Member
+ * @typedef {{layers: Layers, members: Member[], gain: number, exchange_ms: number, exchanges: number}} Group
  * @typedef {{node: string, verified_bytes: number, size: number, seconds_left: ?number, sources: Record<string, number>}} Transfer
  * @typedef {{message: string, remedy: string}} Problem
  *
@@ -23,6 +25,8 @@ import { events } from "./api.js";
  * @property {Machine[]} nodes
  * @property {{node: string, charge: string, evidence: string}[]} [liars]
  * @property {Stage[]} stages
+ * @property {Group[]} [groups]
+ * @property {string[]} [excluded]
  * @property {Link[]} links
  * @property {Transfer[]} transfers
  * @property {?Problem} problem

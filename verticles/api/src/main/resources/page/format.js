@@ -21,3 +21,6 @@ export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) +
 
 /** @param {string} id */
 export const modelName = (id) => id.replace(/\.gguf$/i, "");
+
+/** @param {number} share 0 to 1 */
+export const percent = (share) => `${Math.round(100 * share)} %`;

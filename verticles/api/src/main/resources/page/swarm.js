@@ -1,10 +1,10 @@
 // The swarm's panel: the ring, and a card for each machine.
 
 import { byId, element, update } from "./dom.js";
-import { bytes, counted, dotted, rounded } from "./format.js";
+import { bytes, counted, dotted, percent, rounded } from "./format.js";
 import { ring } from "./ring.js";
 
-/** @import { Experts, Machine, Swarm, Transfer } from "./feed.js" */
+/** @import { Experts, Group, Layers, Machine, Member, Swarm, Transfer } from "./feed.js" */
 
 const HUES = 6;
 /** @type {Record<string, string>} */
@@ -12,11 +12,34 @@ const SOURCES = { rendezvous: "rendezvous", peers: "peers", http: "web", local: 
 /** @type {Map<string, string>} A node keeps its colour when others come and go. */
 const hues = new Map();
 
+/** @type {Record<string, string>} What a helper without a share does. */
+const IDLE_HELPER = { waiting: "no share at present", fetching: "fetches its rows" };
+
 const panel = byId("swarm", HTMLElement);
 panel.tabIndex = 0; // It may hold no control, and must still scroll by keyboard.
 
 /** @param {string} id */
 const hue = (id) => hues.get(id) ?? "none";
+
+/** @param {Layers} layers */
+const range = (layers) => [...new Set(layers)].join("–");
+
+/**
+ * @param {string} id
+ * @param {Swarm} swarm
+ */
+const nameOf = (id, { nodes }) => nodes.find((each) => each.id === id)?.name || id.slice(0, 8);
+
+/**
+ * The groups in which a node is a helper.
+ *
+ * @param {string} id
+ * @param {Swarm} swarm
+ */
+const helped = (id, { groups = [] }) =>
+  groups.flatMap((group) =>
+    group.members.slice(1).flatMap((member) => (member.node === id ? [{ group, member }] : [])),
+  );
 
 /** @param {Swarm | undefined} swarm */
 export function showSwarm(swarm) {
@@ -26,7 +49,8 @@ export function showSwarm(swarm) {
   if (!swarm) return;
   /** @param {Machine} machine */
   const rank = ({ id, role }) =>
-    swarm.stages.find(({ node }) => node === id)?.layers[0] ?? swarm.layers + Number(role !== "node");
+    swarm.stages.find(({ node }) => node === id)?.layers[0] ??
+    (helped(id, swarm)[0]?.group.layers[0] ?? swarm.layers) + (role === "node" ? 0.5 : 1);
   const machines = swarm.nodes.toSorted((a, b) => rank(a) - rank(b));
   for (const { id, role } of machines) {
     if (role === "node" && !hues.has(id)) hues.set(id, String(hues.size % HUES));
@@ -67,6 +91,9 @@ function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
   }
   const stages = swarm.stages.filter(({ node }) => node === id);
   const ranges = stages.length ? stages.map((stage) => stage.layers) : layers;
+  const helps = helped(id, swarm);
+  const shown = stages.length || !helps.length ? ranges : helps.map(({ group }) => group.layers);
+  const spare = !stages.length && helps.length ? "spare for " : "";
   const busy = Math.min(
     1,
     stages.reduce((sum, stage) => sum + stage.busy, 0),
@@ -75,23 +102,72 @@ function card({ id, name, role, state, layers, host, cores, kernels }, swarm) {
     element("small", {}, dotted(host, counted(cores, "core"), `${kernels} kernels`)),
     bar(
       swarm.layers,
-      ranges.map(([first, last]) => ({ hue: hue(id), from: first, size: last + 1 - first })),
+      shown.map(([first, last]) => ({ hue: hue(id), from: first, size: last + 1 - first })),
     ),
+    ...helps.map(({ group, member }) => helping(group, member, swarm)),
     element(
       "small",
       {},
       dotted(
-        ranges.length ? `layers ${ranges.map((range) => [...new Set(range)].join("–")).join(", ")}` : "no layers yet",
+        ranges.length ? `${spare}layers ${ranges.map(range).join(", ")}` : helps.length ? "" : "no layers yet",
         busy && `${rounded(stages[0].tokens_per_second)} tokens/s`,
-        busy && `${Math.round(100 * busy)} % busy`,
+        busy && `${percent(busy)} busy`,
       ),
     ),
   );
   for (const { experts } of stages) if (experts) made.append(paging(experts));
+  for (const group of swarm.groups ?? []) if (group.members[0].node === id) made.append(together(group, swarm));
+  if (swarm.excluded?.includes(id)) made.append(element("small", {}, "kept out of groups after a false result"));
   made.append(...ways(id, swarm));
   const transfers = swarm.transfers.filter(({ node }) => node === id);
   if (transfers.length) made.append(progress(transfers));
   return made;
+}
+
+/**
+ * @param {Group} group
+ * @param {Member} member
+ * @param {Swarm} swarm
+ */
+function helping({ layers, members }, { state, share, trouble }, swarm) {
+  const what = `${nameOf(members[0].node, swarm)} with layers ${range(layers)}`;
+  return element(
+    "small",
+    { class: "helps" },
+    state === "unlinked"
+      ? `cannot help ${what}: ${trouble}`
+      : dotted(`helps ${what}`, IDLE_HELPER[state] ?? percent(share)),
+  );
+}
+
+/**
+ * @param {Group} group
+ * @param {Swarm} swarm
+ */
+function together({ layers, members, gain, exchange_ms }, swarm) {
+  let from = 0;
+  const parts = members.map(({ node, share }) => {
+    from += share;
+    return { hue: hue(node), from: from - share, size: share };
+  });
+  const legend = members.map(({ node, share }) =>
+    element("span", { class: "dot", "data-hue": hue(node) }, `${nameOf(node, swarm)} ${percent(share)}`),
+  );
+  return element(
+    "div",
+    { class: "together" },
+    element("small", {}, `computes layers ${range(layers)} together`),
+    bar(1, parts),
+    element("small", {}, ...legend),
+    element(
+      "small",
+      {},
+      dotted(
+        gain && `${gain.toFixed(2)} × its own speed`,
+        exchange_ms && `${Math.ceil(1000 * exchange_ms)} µs an exchange`,
+      ),
+    ),
+  );
 }
 
 /** @param {Experts} experts */
@@ -110,10 +186,10 @@ function paging({ resident_bytes, hits, late, misses }) {
  * @param {string} id
  * @param {Swarm} swarm
  */
-function ways(id, { links, nodes }) {
+function ways(id, swarm) {
   /** @param {string} node */
-  const name = (node) => nodes.find((each) => each.id === node)?.name || node.slice(0, 8);
-  return links
+  const name = (node) => nameOf(node, swarm);
+  return swarm.links
     .filter(({ from, to, way }) => from === id && way && name(from) !== name(to))
     .map(({ to, way, why }) => element("small", { class: "way" }, dotted(`to ${name(to)}: ${way}`, why ?? "")));
 }
