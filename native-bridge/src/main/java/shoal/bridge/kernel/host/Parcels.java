@@ -67,6 +67,10 @@ record Parcels(
                 host.operations.unpack(message.array(), at, count / Packing.BLOCK, packed, values, from);
             }
             message.position(message.position() + bytes(count, packed));
+            // The leader then computes them itself, and so finds out whether the model or the helper is at fault.
+            if (onLeader && !isFinite(values, from, count)) {
+                throw new MeshException("member " + rank + " sent values that are not finite");
+            }
         };
         visit(rank, true, reader);
         if (onLeader) {
@@ -75,6 +79,15 @@ record Parcels(
         if (message.hasRemaining()) {
             throw new MeshException("member " + rank + " sent too many values");
         }
+    }
+
+    /** Only an exponent of all ones carries into the sign bit. */
+    private static boolean isFinite(float[] values, int from, int count) {
+        int carries = 0;
+        for (int i = from; i < from + count; i++) {
+            carries |= (Float.floatToRawIntBits(values[i]) & 0x7f80_0000) + 0x0080_0000;
+        }
+        return carries >= 0;
     }
 
     private static int bytes(int values, @Nullable ActivationScale packed) {

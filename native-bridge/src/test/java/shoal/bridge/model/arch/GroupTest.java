@@ -105,6 +105,7 @@ class GroupTest {
         final GroupLeader leader;
         final List<QueueMesh> meshes;
         final List<Thread> threads = new ArrayList<>();
+        final List<HeldRows> held = new ArrayList<>();
         int losses;
 
         Group(ModelFile file, Stage stage, StageSettings settings, Deal deal) {
@@ -122,6 +123,7 @@ class GroupTest {
                 List<HeldRows> rows =
                         kernels.helper(program, deal, rank, Offload.NONE).rows();
                 rows.forEach(source::fill);
+                held.addAll(rows);
                 Offload offload = device == null || rank > 1 ? Offload.NONE : Offload.to(device, rows);
                 if (offload != Offload.NONE) {
                     // What the CPU computed of these would show.
@@ -392,6 +394,19 @@ class GroupTest {
                         }
                     }
                 }));
+    }
+
+    @Test
+    void aHelperWhoseResultsAreNoNumbersIsDropped() throws IOException {
+        try (ModelFile file = random(Recipe.of("llama-tiny"), FileType.Q8_0);
+                var chain = new Chain(file, settings())) {
+            float[] alone = chain.logits(tokens(3, 1));
+            try (var group = new Group(file, chain.last(), settings(), Deal.even(2))) {
+                group.held.get(group.held.size() / 2).bytes().fill((byte) -1);
+                assertArrayEquals(alone, chain.logits(tokens(3, 1)));
+                assertEquals(1, group.losses);
+            }
+        }
     }
 
     @Test

@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,12 +13,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.verticles.config.JsonText;
 import shoal.verticles.store.StoredFile;
+import tools.jackson.databind.JsonNode;
 
 /** Nodes in this process compute layers together. GroupsIT kills and freezes real processes. */
 @Timeout(240)
@@ -49,6 +54,30 @@ class GroupSwarmTest {
                             .count());
             StoredFile held = swarm.running("helper").store().list().getFirst();
             assertTrue(held.heldBytes() < 0.7 * Files.size(model), held.heldBytes() + " of " + Files.size(model));
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void anAnswerThatAGpuHelpsWithIsNotExact() throws Exception {
+        assumeTrue(
+                KernelChoice.deviceProviders().stream()
+                        .anyMatch(provider -> provider.name().equals("opencl")
+                                && provider.readiness() instanceof KernelProvider.Readiness.Ready),
+                "no OpenCL device here; pocl-opencl-icd is one");
+        String request = "{\"prompt\": \"Once upon a time\", \"max_tokens\": 8, \"temperature\": 0}";
+        try (var swarm = new SmallSwarm(directory)) {
+            swarm.start(Role.NODE, "leader");
+            swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP);
+            swarm.awaitReady("leader");
+            JsonNode alone = JsonText.parse(swarm.http("/v1/completions", request));
+            swarm.start(Role.NODE, "gpu", "compute.device=opencl:0");
+            swarm.log.awaitLine("computes layers .* together with .*");
+            JsonNode together = JsonText.parse(swarm.http("/v1/completions", request));
+            assertEquals("true false", alone.at("/shoal/exact") + " " + together.at("/shoal/exact"));
+            assertEquals(alone.at("/choices/0/text"), together.at("/choices/0/text"));
+            JsonNode proof = JsonText.parse(swarm.http("/v1/shoal/proof", "{\"prompt\": \"Lily\", \"tokens\": 8}"));
+            assertTrue(proof.at("/helpers/0/tokens_by_helper/0").asInt() >= 7, proof::toString);
         }
     }
 

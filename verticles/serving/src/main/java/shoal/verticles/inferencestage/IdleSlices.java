@@ -7,7 +7,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Has the open stages measured for some milliseconds now and then, while nothing else computes: every two seconds at first, then less
- * often, and never more than a hundredth of the time. In between, weights that were fetched settle in large pages. One event loop.
+ * often, and after the first few never more than a hundredth of the time. In between, weights that were fetched settle in large pages. One event loop.
  */
 final class IdleSlices {
     private static final Logger LOG = LoggerFactory.getLogger(IdleSlices.class);
@@ -22,6 +22,9 @@ final class IdleSlices {
 
     /** So many slices are taken at the first pace. */
     private static final int FIRST_SLICES = 8;
+
+    /** The first slice may take seconds, for the JIT compiler and the disk. So many follow soon, however long they take. */
+    private static final int PROMPT_SLICES = 4;
 
     private final Vertx vertx;
     private final ComputeThread compute;
@@ -71,7 +74,7 @@ final class IdleSlices {
             idle(host::measure).onComplete(_ -> {
                 long took = System.nanoTime() - now;
                 long pause = ++taken < FIRST_SLICES ? FIRST_PAUSE_NANOS : LAST_PAUSE_NANOS;
-                nextNanos = System.nanoTime() + Math.max(pause, PAUSE_TO_SLICE * took);
+                nextNanos = System.nanoTime() + Math.max(pause, (taken < PROMPT_SLICES ? 1 : PAUSE_TO_SLICE) * took);
             });
         } else if (host.isUnsettled(now)) {
             idle(host::settle);
