@@ -2,6 +2,7 @@ package shoal.verticles.group;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -51,6 +52,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     private @Nullable MatrixDevice device;
     private List<HeldRows> onProcessor = List.of();
     private Offload offload = Offload.NONE;
+    private boolean forced;
     private volatile boolean complete;
 
     /** @param unwanted ends the work between two fetches */
@@ -109,7 +111,15 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     }
 
     /** Moves some rows to huge pages, which are read a tenth faster. */
-    synchronized void settle() {
+    synchronized void settle() throws IOException {
+        StoredFile here = stored().orElse(null);
+        if (here != null && !forced) {
+            // Pages that are not on the disk yet cannot be read again.
+            forced = true;
+            try (FileChannel channel = FileChannel.open(here.path())) {
+                channel.force(false);
+            }
+        }
         file.settle(SETTLING_NANOS);
     }
 
