@@ -135,6 +135,7 @@ public record Recipe(
     private static final List<Recipe> NAMED = List.of(
             dense("llama-1b", Family.LLAMA, 22, 2048, 32, 4, 64, 5632, 32_000, 2048, 10_000, false),
             dense("llama-7b", Family.LLAMA, 32, 4096, 32, 32, 128, 11_008, 32_000, 4096, 10_000, false),
+            dense("llama-70b", Family.LLAMA, 80, 8192, 64, 8, 128, 28_672, 128_256, 131_072, 5e5f, false),
             dense("llama-100m", Family.LLAMA, 12, 768, 12, 4, 64, 2048, 32_000, 2048, 10_000, false),
             new Recipe(
                     "mixtral-8x7b", Family.LLAMA, 32, 4096, 32, 8, 128, 14_336, 32_000, 32_768, 1e6f, 8, 2, 0, false),
