@@ -1,24 +1,130 @@
 package shoal.codec.group;
 
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.GroupPlan.Crew;
 
-/** Chooses the helpers of a pipeline's stages. */
+/** Decides which stages of a pipeline are computed together, by whom, and when running groups are dealt anew (docs/PLACEMENT.md). */
 public final class GroupPlanner {
+    /** A group is formed if it takes less than this part of its leader's time. */
+    static final double FORMS_BELOW = 0.85;
+
+    /** A running group stays up to this part. The gap to {@link #FORMS_BELOW} is for the noise of measurements. */
+    private static final double STAYS_BELOW = 0.97;
+
+    /** A new deal costs a fetch and a new mesh, so it must take less than this part of the running one's time. */
+    private static final double REDEALS_BELOW = 0.88;
+
     private GroupPlanner() {}
 
-    /** @param members by rank */
-    public record Planned(List<NodeId> members, Deal deal) {}
+    /** The pipeline without groups. */
+    public static GroupPlan alone(GroupQuestion question) {
+        return new GroupCost(question)
+                .plan(question.stages().stream()
+                        .map(stage -> Crew.alone(stage.leader()))
+                        .toList());
+    }
 
-    /** All nodes help, with equal shares. */
-    public static Planned everyone(NodeId leader, List<NodeId> nodes) {
-        var members = new ArrayList<>(List.of(leader));
-        nodes.stream()
-                .filter(node -> !node.equals(leader))
-                .sorted()
-                .limit(Deal.MAX_HELPERS)
-                .forEach(members::add);
-        return new Planned(members, Deal.even(members.size()));
+    /** Plans for a pipeline that has no groups yet. */
+    public static GroupPlan plan(GroupQuestion question) {
+        List<List<NodeId>> candidates = CrewSearch.candidates(question);
+        GroupPlan shared = new CrewSearch(question, FORMS_BELOW).among(candidates);
+        if (question.forced() || question.sequences() == 1) {
+            return shared;
+        }
+        // Several sequences keep several stages busy at once, and a node that is in two groups holds up both.
+        GroupPlan alone = alone(question);
+        GroupPlan apart = new CrewSearch(question, FORMS_BELOW).among(oneStageEach(question, candidates));
+        int sequences = question.sequences();
+        GroupPlan best = apart.cost(sequences) <= alone.cost(sequences) ? apart : alone;
+        return shared.cost(sequences) < Math.min(best.cost(sequences), FORMS_BELOW * alone.cost(sequences))
+                ? shared
+                : best;
+    }
+
+    /**
+     * Keeps the running groups, unless they are no longer allowed or worthwhile, or others are clearly better.
+     *
+     * @param running one for each stage
+     */
+    public static GroupPlan plan(GroupQuestion question, List<Crew> running) {
+        GroupPlan fresh = plan(question);
+        if (running.stream().noneMatch(Crew::isGroup) || !isAllowed(question, running)) {
+            return fresh;
+        }
+        GroupPlan kept = new GroupCost(question).plan(running);
+        boolean stays = question.forced() ? members(fresh).equals(members(kept)) : pays(question, kept);
+        int sequences = question.sequences();
+        return stays && fresh.cost(sequences) >= REDEALS_BELOW * kept.cost(sequences) ? kept : fresh;
+    }
+
+    /** The fastest groups for one sequence, even if they are slower than none. It has none only where no node can help. */
+    public static GroupPlan offer(GroupQuestion question) {
+        return new CrewSearch(question, Double.POSITIVE_INFINITY).among(CrewSearch.candidates(question));
+    }
+
+    /** Whether any stage has a node that may help with it. */
+    public static boolean hasCandidates(GroupQuestion question) {
+        return !CrewSearch.candidates(question).stream().allMatch(List::isEmpty);
+    }
+
+    /** Offers each node without a stage to one stage only: the one that is slowest with those offered before. */
+    private static List<List<NodeId>> oneStageEach(GroupQuestion question, List<List<NodeId>> candidates) {
+        Set<NodeId> leaders =
+                question.stages().stream().map(GroupQuestion.Stage::leader).collect(Collectors.toSet());
+        var offered = new ArrayList<List<NodeId>>();
+        question.stages().forEach(_ -> offered.add(new ArrayList<>()));
+        Comparator<Integer> byTime = Comparator.comparingDouble(index -> {
+            GroupQuestion.Stage stage = question.stages().get(index);
+            double helping = offered.get(index).stream()
+                    .mapToDouble(node -> question.node(node).bytesPerSecond())
+                    .sum();
+            return stage.work().tokenBytes() / (question.node(stage.leader()).bytesPerSecond() + helping);
+        });
+        for (NodeId node : candidates.stream().flatMap(List::stream).distinct().toList()) {
+            if (!leaders.contains(node)) {
+                List<Integer> open = IntStream.range(0, offered.size())
+                        .filter(stage -> candidates.get(stage).contains(node))
+                        .boxed()
+                        .toList();
+                offered.get(Collections.max(open, byTime)).add(node);
+            }
+        }
+        return offered;
+    }
+
+    private static boolean isAllowed(GroupQuestion question, List<Crew> crews) {
+        for (int stage = 0; stage < crews.size(); stage++) {
+            List<NodeId> members = crews.get(stage).members();
+            for (int rank = 1; rank < members.size(); rank++) {
+                if (!question.nodes().containsKey(members.get(rank))
+                        || !question.obstacle(stage).isEmpty()
+                        || !question.obstacle(stage, members.subList(0, rank), members.get(rank))
+                                .isEmpty()) {
+                    return false;
+                }
+            }
+        }
+        return new Dealer(question).overfull(crews).isEmpty();
+    }
+
+    private static boolean pays(GroupQuestion question, GroupPlan plan) {
+        var cost = new GroupCost(question);
+        return plan.cost(question.sequences()) <= alone(question).cost(question.sequences())
+                && IntStream.range(0, plan.crews().size())
+                        .filter(stage -> plan.crews().get(stage).isGroup())
+                        .allMatch(stage ->
+                                cost.balanced(stage, plan.crews().get(stage)).nanos()
+                                        < STAYS_BELOW * cost.aloneNanos(stage));
+    }
+
+    private static List<List<NodeId>> members(GroupPlan plan) {
+        return plan.crews().stream().map(Crew::members).toList();
     }
 }

@@ -24,7 +24,9 @@ public final class PlacementPlanner {
     public static final int MANY = 0;
 
     /** The speed that is assumed when no node has been measured. */
-    private static final long ASSUMED_BYTES_PER_MICRO = 8_000;
+    public static final long ASSUMED_BYTES_PER_SECOND = 8_000_000_000L;
+
+    private static final long ASSUMED_BYTES_PER_MICRO = ASSUMED_BYTES_PER_SECOND / 1_000_000;
 
     /** A coordinator that is equally far from all nodes. */
     private static final NodeId ELSEWHERE = new NodeId(Hash256.sha256("coordinator".getBytes(StandardCharsets.UTF_8)));
@@ -387,7 +389,7 @@ public final class PlacementPlanner {
     }
 
     /** Returns each part's time on a node. An unmeasured node gets the times of the median measured node. */
-    static List<Long> nanosOf(Question question, Candidate node) {
+    public static List<Long> nanosOf(Question question, Candidate node) {
         if (!node.partNanos().isEmpty()) {
             return node.partNanos();
         }

@@ -52,6 +52,11 @@ public final class SpeedWindow {
             requireRange("bytes per second that may be", mayReach, bytesPerSecond, Long.MAX_VALUE / 1_000);
         }
 
+        /** Whether it rests on enough samples to tell how far they differ. */
+        public boolean hasSpread() {
+            return mayReach <= (bytesPerSecond + 1) * EARLY_DOUBT;
+        }
+
         /** Returns an estimate that a machine reported, with its uncertainty capped at the possible maximum. */
         public static Estimate told(long bytesPerSecond, long mayReach) {
             return new Estimate(

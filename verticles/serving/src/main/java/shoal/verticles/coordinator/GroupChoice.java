@@ -1,26 +1,69 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import shoal.codec.base.Contact;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
+import shoal.codec.group.ChoiceReport;
+import shoal.codec.group.GroupExperience;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.group.GroupPlan;
+import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
+import shoal.codec.group.GroupQuestion;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.config.Profile;
+import shoal.verticles.peer.Peers;
 
-/** Puts what is known of the nodes to {@link GroupPlanner}. One event loop. */
+/** Gathers what is known of the nodes, and puts it to {@link GroupPlanner} on a worker. One event loop. */
 final class GroupChoice {
-    private final Profile profile;
+    /** A tenth of a millisecond counts here, and a busy machine answers later than that. So many pings are needed. */
+    private static final int PINGS = 16;
 
-    GroupChoice(Profile profile) {
+    private static final Duration PING_PAUSE = Duration.ofMinutes(1);
+
+    private final Peers endpoint;
+    private final Profile profile;
+    private final Members members;
+    private final ExpertOrders experts;
+    private final RoundTripBook roundTrips;
+    private final GroupExperience experience = new GroupExperience();
+
+    /**
+     * A pipeline to choose groups for.
+     *
+     * @param leaders the node of each range of the cut
+     */
+    record Layout(Model model, List<LayerRange> cut, List<NodeId> leaders, int sequences) {
+        static Layout of(Model model, Pipeline pipeline, int sequences) {
+            return new Layout(
+                    model,
+                    pipeline.hops().stream().map(hop -> hop.shard().layers()).toList(),
+                    pipeline.hops().stream().map(hop -> hop.node().id()).toList(),
+                    sequences);
+        }
+    }
+
+    GroupChoice(Peers endpoint, Commands commands, Profile profile, Members members, ExpertOrders experts) {
+        this.endpoint = endpoint;
         this.profile = profile;
+        this.members = members;
+        this.experts = experts;
+        roundTrips = new RoundTripBook(endpoint, commands, PINGS, PING_PAUSE);
     }
 
     boolean isOff() {
@@ -29,33 +72,127 @@ final class GroupChoice {
 
     /** @param reports of the nodes that know groups */
     Future<List<Assignment>> choose(
-            Model model,
-            Pipeline pipeline,
-            Collection<Result.Capabilities> nodes,
+            Layout layout, Map<NodeId, GroupMessage.Report> reports, List<Groups.Formed> present) {
+        experience.retain(members.ids());
+        experience.observe(
+                present.stream().collect(Collectors.toMap(Groups.Formed::group, Groups.Formed::standings)),
+                System.nanoTime());
+        if (!members.ids().containsAll(layout.leaders())) {
+            // A failover is under way, and the other stages' groups will be needed after it.
+            return Future.succeededFuture(
+                    present.stream().map(Groups.Formed::group).toList());
+        }
+        GroupFacts facts = facts(layout, reports);
+        // Where nobody could help, nobody is pinged.
+        return onWorker(() -> GroupPlanner.hasCandidates(facts.question(LinkTimes.LOCAL)))
+                .compose(any -> !any
+                        ? Future.succeededFuture(List.of())
+                        : ways(facts)
+                                .compose(ways -> onWorker(() -> {
+                                    GroupQuestion question = facts.question(ways);
+                                    return orders(facts, question, GroupPlanner.plan(question, crews(layout, present)));
+                                })));
+    }
+
+    /** What each choice would give, as {@link ChoiceReport} tells it. It changes nothing. */
+    Future<Map<String, Object>> report(
+            Layout layout,
+            PlacementPlanner.Question placement,
             Map<NodeId, GroupMessage.Report> reports,
             List<Groups.Formed> present) {
-        Map<NodeId, Contact> contacts = new HashMap<>();
-        nodes.forEach(node -> contacts.put(node.node(), node.contact()));
-        List<NodeId> helpers = contacts.keySet().stream()
-                .filter(node -> reports.containsKey(node) && reports.get(node).helps())
-                .toList();
-        var chosen = new ArrayList<Assignment>();
-        for (Pipeline.Hop hop :
-                profile.coordinator().groups().equals("always") ? pipeline.hops() : List.<Pipeline.Hop>of()) {
-            GroupPlanner.Planned planned = GroupPlanner.everyone(hop.node().id(), helpers);
-            if (planned.members().size() > 1 && helpers.contains(hop.node().id())) {
-                chosen.add(new Assignment(
-                        hop.shard().piecesRoot(),
-                        model.fileName(hop.shard()),
-                        model.fileSize(hop.shard()),
-                        hop.shard().layers(),
-                        planned.members().stream()
-                                .map(node -> Objects.requireNonNull(contacts.get(node)))
-                                .toList(),
-                        planned.deal(),
-                        true));
+        if (!members.ids().containsAll(layout.leaders())) {
+            return Future.succeededFuture(Map.of());
+        }
+        GroupFacts facts = facts(layout, reports);
+        return ways(facts)
+                .compose(ways -> onWorker(() -> {
+                    GroupQuestion question = facts.question(ways);
+                    GroupPlan chosen = GroupPlanner.plan(question, crews(layout, present));
+                    List<Assignment> orders = orders(facts, question, chosen);
+                    var running = new HashMap<LayerRange, GroupMessage.Standing>();
+                    for (Groups.Formed formed : present) {
+                        GroupMessage.Standing leader =
+                                formed.standings().get(formed.group().leader());
+                        if (leader != null && orders.contains(formed.group())) {
+                            running.put(formed.group().layers(), leader);
+                        }
+                    }
+                    return new ChoiceReport(placement, question, NodeId::toHex).of(chosen, running);
+                }));
+    }
+
+    private <T> Future<T> onWorker(Callable<T> work) {
+        return endpoint.vertx().executeBlocking(work, false);
+    }
+
+    private Future<LinkTimes> ways(GroupFacts facts) {
+        return roundTrips.measure(facts.nodes()).map(_ -> GroupFacts.ways(roundTrips.known(), endpoint.nodeId()));
+    }
+
+    private GroupFacts facts(Layout layout, Map<NodeId, GroupMessage.Report> reports) {
+        long now = System.nanoTime();
+        var nodes = new ArrayList<Result.Capabilities>();
+        var busy = new HashMap<NodeId, String>();
+        var paces = new HashMap<NodeId, Double>();
+        for (NodeId id : members.ids()) {
+            Result.Capabilities node = Objects.requireNonNull(members.get(id));
+            if (members.isWorking(id) || layout.leaders().contains(id)) {
+                nodes.add(node);
+                paces.put(id, experience.pace(id, now));
+                if (!members.isWorking(id)) {
+                    busy.put(id, "it is pausing or leaving");
+                } else if (experts.isHolder(layout.model(), node)) {
+                    busy.put(id, "it holds experts");
+                }
             }
         }
-        return Future.succeededFuture(chosen);
+        return new GroupFacts(
+                profile,
+                endpoint.contact(),
+                layout,
+                nodes,
+                reports,
+                new GroupFacts.Lessons(busy, paces, experience.unlinked(now), experience.exchanges()));
+    }
+
+    /** For each stage the group that runs it now, or its node alone. */
+    private static List<Crew> crews(Layout layout, List<Groups.Formed> present) {
+        List<LayerRange> cut = layout.cut();
+        return IntStream.range(0, cut.size())
+                .mapToObj(stage -> running(
+                                present, cut.get(stage), layout.leaders().get(stage))
+                        .orElse(Crew.alone(layout.leaders().get(stage))))
+                .toList();
+    }
+
+    private static Optional<Crew> running(List<Groups.Formed> present, LayerRange layers, NodeId leader) {
+        return present.stream()
+                .map(Groups.Formed::group)
+                .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))
+                .map(group -> new Crew(group.members().stream().map(Contact::id).toList(), group.deal()))
+                .findFirst();
+    }
+
+    private static List<Assignment> orders(GroupFacts facts, GroupQuestion question, GroupPlan plan) {
+        Map<NodeId, Contact> contacts = facts.nodes().stream()
+                .collect(Collectors.toMap(Result.Capabilities::node, Result.Capabilities::contact));
+        Model model = facts.cutModel();
+        var orders = new ArrayList<Assignment>();
+        for (ModelManifest.Shard shard : model.manifest().shards()) {
+            Crew crew = plan.crews().get(shard.index());
+            if (crew.isGroup()) {
+                orders.add(new Assignment(
+                        shard.piecesRoot(),
+                        model.fileName(shard),
+                        model.fileSize(shard),
+                        shard.layers(),
+                        crew.members().stream()
+                                .map(node -> Objects.requireNonNull(contacts.get(node)))
+                                .toList(),
+                        crew.deal(),
+                        question.forced()));
+            }
+        }
+        return orders;
     }
 }

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,8 +18,11 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
+import shoal.codec.group.Deal;
+import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.Peers;
@@ -37,8 +41,7 @@ final class Groups {
     private final Peers endpoint;
     private final Members members;
     private final GroupChoice choice;
-    private final Supplier<@Nullable Model> model;
-    private final Supplier<@Nullable Pipeline> pipeline;
+    private final Supplier<GroupChoice.@Nullable Layout> pipeline;
     private final Map<NodeId, GroupMessage.Report> reports = new HashMap<>();
     private List<Formed> formed = List.of();
     private List<Assignment> ordered = List.of();
@@ -49,16 +52,10 @@ final class Groups {
     private boolean due;
 
     /** @param pipeline gives the one that takes requests, or null */
-    Groups(
-            Peers endpoint,
-            Members members,
-            GroupChoice choice,
-            Supplier<@Nullable Model> model,
-            Supplier<@Nullable Pipeline> pipeline) {
+    Groups(Peers endpoint, Members members, GroupChoice choice, Supplier<GroupChoice.@Nullable Layout> pipeline) {
         this.endpoint = endpoint;
         this.members = members;
         this.choice = choice;
-        this.model = model;
         this.pipeline = pipeline;
     }
 
@@ -96,11 +93,16 @@ final class Groups {
     }
 
     private Future<List<Assignment>> choose() {
-        Model known = model.get();
-        Pipeline through = pipeline.get();
-        return known == null || through == null
+        GroupChoice.Layout through = pipeline.get();
+        return through == null
                 ? Future.succeededFuture(List.of())
-                : choice.choose(known, through, members.working(), Map.copyOf(reports), formed);
+                : choice.choose(through, Map.copyOf(reports), formed);
+    }
+
+    /** What each choice would give for a pipeline, with the leaders' latest figures. Empty if one of its nodes has just gone. */
+    Future<Map<String, Object>> report(GroupChoice.Layout layout, PlacementPlanner.Question placement) {
+        return (choice.isOff() ? Future.succeededFuture(formed) : refresh())
+                .compose(present -> choice.report(layout, placement, Map.copyOf(reports), present));
     }
 
     private void log(List<Assignment> chosen) {
@@ -109,8 +111,12 @@ final class Groups {
                 LOG.info(
                         "layers {} are computed together by {}",
                         group.layers(),
-                        group.members().stream()
-                                .map(member -> member.id().toShortHex())
+                        IntStream.range(0, group.members().size())
+                                .mapToObj(rank -> group.members().get(rank).id().toShortHex() + " ("
+                                        + Math.round(100.0
+                                                * Division.asPlanned(group.deal())
+                                                        .share(rank)
+                                                / Deal.WHOLE) + " %)")
                                 .collect(Collectors.joining(", ")));
             }
         }

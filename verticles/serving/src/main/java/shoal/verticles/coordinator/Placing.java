@@ -17,15 +17,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
-import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
@@ -47,14 +43,10 @@ import shoal.codec.pipeline.SpeedWindow;
 import shoal.codec.pipeline.Way;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.RoundTrips;
 
 /** Weighs nodes by what was measured of them and of the ways between them, and has layers placed. One event loop. */
 final class Placing {
-    private static final Logger LOG = LoggerFactory.getLogger(Placing.class);
-    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
-    private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(5);
-    private static final int MAX_PAIRWISE = 16;
+    private static final Duration FRESH = Duration.ofMinutes(5);
 
     /** Until then a node's own figures are of the time since. */
     private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
@@ -64,11 +56,9 @@ final class Placing {
 
     private final Vertx vertx;
     private final Peers endpoint;
-    private final Commands commands;
     private final Profile profile;
     private final Set<NodeId> privateNodes;
-    private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
-    private final Map<Set<NodeId>, Long> measuredAt = new HashMap<>();
+    private final RoundTripBook roundTrips;
 
     /** Since when nodes are known to compute much slower than they were measured. */
     private final Map<NodeId, Long> slowSince = new HashMap<>();
@@ -76,8 +66,8 @@ final class Placing {
     Placing(Vertx vertx, Peers endpoint, Commands commands, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
-        this.commands = commands;
         this.profile = profile;
+        roundTrips = new RoundTripBook(endpoint, commands, 1, FRESH);
         privateNodes = profile.coordinator().privateNodeIds();
     }
 
@@ -138,12 +128,13 @@ final class Placing {
     /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
     Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
-        return measureWays(all).compose(_ -> {
-            LinkTimes links = links(Map.copyOf(roundTrips), endpoint.nodeId());
+        return roundTrips.measure(all).compose(_ -> {
+            Map<Set<NodeId>, Long> known = roundTrips.known();
+            LinkTimes links = links(known, endpoint.nodeId());
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node ->
-                            now.runsOn(node.node()) || roundTrips.containsKey(Set.of(endpoint.nodeId(), node.node())))
+                            now.runsOn(node.node()) || known.containsKey(Set.of(endpoint.nodeId(), node.node())))
                     .toList();
             return vertx.executeBlocking(
                     () -> {
@@ -179,9 +170,9 @@ final class Placing {
     Future<Planned> plan(
             Model model, Collection<Result.Capabilities> nodes, int sequences, boolean keep, boolean explain) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
-        Future<?> measured = keep ? Future.succeededFuture() : measureWays(all);
+        Future<?> measured = keep ? Future.succeededFuture() : roundTrips.measure(all);
         return measured.compose(_ -> {
-            Map<Set<NodeId>, Long> known = Map.copyOf(roundTrips);
+            Map<Set<NodeId>, Long> known = roundTrips.known();
             return vertx.executeBlocking(
                     () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
         });
@@ -219,9 +210,10 @@ final class Placing {
                         sequences,
                         keep,
                         withContext
-                                ? memory(model).cuts(ranges, profile.compute().contextLength())
+                                ? memory(model, profile)
+                                        .cuts(ranges, profile.compute().contextLength())
                                 : CutCosts.NONE,
-                        privacy(model, ranges));
+                        privacy(model, ranges, profile));
                 MixturePlanner.Choice mixture = model.experts().isEmpty()
                         ? null
                         : new MixturePlanner(question, new MixturePlanner.Mixture(model.experts(), parts), paging)
@@ -294,11 +286,12 @@ final class Placing {
         return new ModelParts(
                 ranges,
                 finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                memory(model).cuts(ranges, profile.compute().contextLength()),
-                privacy(model, ranges));
+                memory(model, profile).cuts(ranges, profile.compute().contextLength()),
+                privacy(model, ranges, profile));
     }
 
-    private Privacy privacy(Model model, List<LayerRange> ranges) {
+    static Privacy privacy(Model model, List<LayerRange> ranges, Profile profile) {
+        Set<NodeId> privateNodes = profile.coordinator().privateNodeIds();
         return new Privacy(
                 privateNodes,
                 IntStream.range(0, privateNodes.isEmpty() ? 0 : ranges.size())
@@ -307,7 +300,7 @@ final class Placing {
                         .collect(Collectors.toSet()));
     }
 
-    private ContextMemory memory(Model model) {
+    static ContextMemory memory(Model model, Profile profile) {
         return new ContextMemory(
                 model.config(), model.layout(), CacheType.of(profile.compute().cache()));
     }
@@ -318,7 +311,7 @@ final class Placing {
                 planned.model().name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex);
         report.put(
                 "memory",
-                memory(planned.model())
+                memory(planned.model(), profile)
                         .report(
                                 planned.parts(),
                                 planned.question().partBytes(),
@@ -412,7 +405,7 @@ final class Placing {
     }
 
     /** What a node has beside what it has loaded of other models, whose coordinators placed it there. */
-    private static long memoryFor(Model model, Result.Capabilities node) {
+    static long memoryFor(Model model, Result.Capabilities node) {
         Set<Hash256> own = new HashSet<>();
         model.manifest().shards().forEach(shard -> own.add(shard.piecesRoot()));
         long others = node.loaded().stream()
@@ -438,7 +431,7 @@ final class Placing {
     }
 
     /** How fast each node is taken to be with this model's weights; empty if none has told. */
-    private static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
+    static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
         return LikeSpeeds.of(nodes.stream()
                 .map(node -> new LikeSpeeds.Told(
                         node.node(), node.kernels() + " on " + node.cores() + " cores", measured(model, node)))
@@ -448,7 +441,7 @@ final class Placing {
     private static SpeedWindow.@Nullable Estimate measured(Model model, Result.Capabilities node) {
         for (Result.Speed speed : node.speeds()) {
             if (speed.weights().equals(model.kind())) {
-                return SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach());
+                return estimate(speed);
             }
         }
         OptionalDouble others =
@@ -456,50 +449,8 @@ final class Placing {
         return others.isEmpty() ? null : SpeedWindow.Estimate.doubtful(Math.round(others.getAsDouble()));
     }
 
-    // ------------------------------------------------------------------------------------------- ways
-
-    /** Between this machine and each node, and, while these are not too many, between all of them. */
-    private Future<?> measureWays(List<Result.Capabilities> nodes) {
-        long now = System.nanoTime();
-        var contacts = nodes.stream().map(Result.Capabilities::contact).toList();
-        boolean pairwise = contacts.size() <= MAX_PAIRWISE;
-        var asking = new ArrayList<Future<?>>();
-        var mine = contacts.stream()
-                .filter(contact -> !isFresh(endpoint.nodeId(), contact.id(), now))
-                .toList();
-        if (!mine.isEmpty()) {
-            asking.add(RoundTrips.measure(endpoint, mine)
-                    .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos))));
-        }
-        for (int i = 0; pairwise && i < contacts.size(); i++) {
-            NodeId node = contacts.get(i).id();
-            List<Contact> others = contacts.subList(i + 1, contacts.size()).stream()
-                    .filter(contact -> !isFresh(node, contact.id(), now))
-                    .toList();
-            if (!others.isEmpty()) {
-                asking.add(commands.ask(node, new Command.PingPeers(others), Result.RoundTrips.class, PING_TIMEOUT)
-                        .onSuccess(trips -> trips.peers()
-                                .forEach(
-                                        trip -> learn(node, trip.node(), TimeUnit.MICROSECONDS.toNanos(trip.micros()))))
-                        .onFailure(failure -> LOG.debug("no round trips: {}", failure.getMessage())));
-            }
-        }
-        return Future.join(asking).otherwiseEmpty();
-    }
-
-    private boolean isFresh(NodeId a, NodeId b, long now) {
-        if (a.equals(b)) {
-            return true;
-        }
-        Long measured = measuredAt.get(Set.of(a, b));
-        return measured != null && now - measured < FRESH_NANOS;
-    }
-
-    private void learn(NodeId from, NodeId to, long nanos) {
-        if (!from.equals(to)) {
-            roundTrips.put(Set.of(from, to), nanos);
-            measuredAt.put(Set.of(from, to), System.nanoTime());
-        }
+    static SpeedWindow.Estimate estimate(Result.Speed speed) {
+        return SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach());
     }
 
     static LinkTimes links(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {

@@ -26,6 +26,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.Standing;
 import shoal.codec.pipeline.Upkeep;
@@ -100,7 +101,8 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         generations.auditWith(audits);
         members.bar(audits.liars()::isBarred);
         loading = new Loading(endpoint, bus, commands, members, finder);
-        groups = new Groups(endpoint, members, new GroupChoice(profile), this::model, this::accepting);
+        groups = new Groups(
+                endpoint, members, new GroupChoice(endpoint, commands, profile, members, expertOrders), this::layout);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 
@@ -196,6 +198,11 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return pipelineOf(upkeep.accepting());
     }
 
+    private GroupChoice.@Nullable Layout layout() {
+        Pipeline through = accepting();
+        return through == null ? null : GroupChoice.Layout.of(known(), through, upkeep.sequences());
+    }
+
     private @Nullable Pipeline pipelineOf(@Nullable Way way) {
         return way == null ? null : pipelines.get(way.epoch());
     }
@@ -224,7 +231,26 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         int count = sequences == null ? upkeep.sequences() : sequences;
         return members.refresh()
                 .compose(_ -> placing.plan(known, members.working(), count, false, true))
-                .map(planned -> new Local.PlanTold(placing.report(planned)));
+                .compose(planned -> report(planned, count));
+    }
+
+    /** Groups are told for the running pipeline, unless the plan is for another demand. */
+    private Future<Local.PlanTold> report(Placing.Planned planned, int sequences) {
+        GroupChoice.Layout running = layout();
+        GroupChoice.Layout layout = running != null && running.sequences() == sequences
+                ? running
+                : new GroupChoice.Layout(
+                        planned.model(), planned.model().shardRanges(), planned.computing(), sequences);
+        Map<String, Object> report = placing.report(planned);
+        if (planned.mixture() != null && planned.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS) {
+            return Future.succeededFuture(new Local.PlanTold(report));
+        }
+        return groups.report(layout, planned.question()).map(choices -> {
+            if (!choices.isEmpty()) {
+                report.put("choices", choices);
+            }
+            return new Local.PlanTold(report);
+        });
     }
 
     // ------------------------------------------------------------------------------------------- inputs
@@ -301,6 +327,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
             joined(node);
         } else {
             feed(new UpkeepInput.WantsToLeave(node));
+            groups.review();
         }
     }
 

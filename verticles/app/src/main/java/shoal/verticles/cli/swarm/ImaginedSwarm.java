@@ -9,10 +9,12 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.ContextMemory;
+import shoal.bridge.generate.GroupWork;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.Hash256;
@@ -26,12 +28,16 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.codec.group.ChoiceReport;
+import shoal.codec.group.GroupPlanner;
+import shoal.codec.group.GroupQuestion;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlanReport;
+import shoal.codec.pipeline.Privacy;
 import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.cli.model.MemoryOptions;
 import shoal.verticles.config.JsonFault;
@@ -45,7 +51,7 @@ import tools.jackson.databind.JsonNode;
  * Hypothetical machines, read from a JSON file:
  *
  * <pre>{@code
- * {"round_trip_ms": 0.4,
+ * {"round_trip_ms": 0.4, "gigabits_per_second": 10,
  *  "nodes": [{"name": "desk", "memory": "16G", "gigabytes_per_second": 30}, …],
  *  "links": [{"from": "desk", "to": "attic", "round_trip_ms": 5}, {"from": "desk", "to": "coordinator", "round_trip_ms": 1}]}
  * }</pre>
@@ -53,9 +59,12 @@ import tools.jackson.databind.JsonNode;
 final class ImaginedSwarm {
 
     private static final String COORDINATOR = "coordinator";
+    private static final String BANDWIDTH = "gigabits_per_second";
     private static final int MAX_NODES = 256;
     private static final long MAX_FILE_BYTES = 1 << 20;
     private static final double MAX_ROUND_TRIP_MILLIS = 60_000;
+    private static final double MIN_GIGABITS = 0.001;
+    private static final double MAX_GIGABITS = 10_000;
     private static final double NANOS_PER_MILLI = 1e6;
 
     private final Map<NodeId, String> names = new LinkedHashMap<>();
@@ -63,7 +72,9 @@ final class ImaginedSwarm {
     private final Map<NodeId, Double> bytesPerSecond = new HashMap<>();
     private final Map<Set<NodeId>, Long> ways = new HashMap<>();
     private final Map<NodeId, Result.Paging> paging = new HashMap<>();
+    private final Map<Set<NodeId>, Double> bandwidths = new HashMap<>();
     private long usualWay;
+    private double usualBandwidth;
 
     private ImaginedSwarm() {}
 
@@ -86,7 +97,8 @@ final class ImaginedSwarm {
     }
 
     private ImaginedSwarm fill(JsonNode json) {
-        JsonText.requireKnownKeys(json, "a nodes file", "nodes", "links", "round_trip_ms");
+        JsonText.requireKnownKeys(json, "a nodes file", "nodes", "links", "round_trip_ms", BANDWIDTH);
+        usualBandwidth = bandwidth(json, GroupQuestion.Network.USUAL_BITS_PER_SECOND);
         usualWay = way(json, "round_trip_ms", 2 * LinkTimes.LOCAL_NANOS / NANOS_PER_MILLI);
         names.put(id(COORDINATOR), COORDINATOR);
         if (!json.path("nodes").isArray() || json.path("nodes").isEmpty()) {
@@ -127,8 +139,12 @@ final class ImaginedSwarm {
             throw new MalformedException("links must be a list, in [ and ]");
         }
         for (JsonNode link : json.path("links")) {
-            JsonText.requireKnownKeys(link, "a link", "from", "to", "round_trip_ms");
-            ways.put(Set.of(end(link, "from"), end(link, "to")), way(link, "round_trip_ms", Double.NaN));
+            JsonText.requireKnownKeys(link, "a link", "from", "to", "round_trip_ms", BANDWIDTH);
+            Set<NodeId> ends = Set.of(end(link, "from"), end(link, "to"));
+            if (link.has("round_trip_ms") || !link.has(BANDWIDTH)) {
+                ways.put(ends, way(link, "round_trip_ms", Double.NaN));
+            }
+            bandwidths.put(ends, bandwidth(link, usualBandwidth));
         }
         return this;
     }
@@ -163,6 +179,19 @@ final class ImaginedSwarm {
         return Math.round(millis * NANOS_PER_MILLI / 2);
     }
 
+    /** In bits a second. */
+    private static double bandwidth(JsonNode json, double otherwise) {
+        if (!json.has(BANDWIDTH)) {
+            return otherwise;
+        }
+        double gigabits = json.path(BANDWIDTH).asDouble(Double.NaN);
+        if (!(gigabits >= MIN_GIGABITS && gigabits <= MAX_GIGABITS)) {
+            throw new MalformedException(BANDWIDTH + " is " + json.path(BANDWIDTH) + ", it must be a number, "
+                    + MIN_GIGABITS + ".." + (int) MAX_GIGABITS);
+        }
+        return gigabits * 1e9;
+    }
+
     private static NodeId id(String name) {
         return new NodeId(Hash256.sha256(name.getBytes(StandardCharsets.UTF_8)));
     }
@@ -178,6 +207,8 @@ final class ImaginedSwarm {
         ContextMemory needs;
         List<LayerWeights.Part> parts;
         ExpertRegistry experts;
+        String kind;
+        boolean split;
         String name = String.valueOf(model.getFileName());
         try (ModelFile file = ModelFile.open(model)) {
             Gguf header = file.header();
@@ -186,7 +217,9 @@ final class ImaginedSwarm {
             needs = context.areGiven() || Architectures.names().contains(header.architecture())
                     ? context.memory(header)
                     : null;
-            parts = VocabularyFile.isOne(header)
+            kind = LayerWeights.kind(header);
+            split = VocabularyFile.isOne(header);
+            parts = split
                     ? LayerWeights.ofShards(VocabularyFile.manifest(header), file.sizeBytes())
                     : LayerWeights.ofLayers(header);
         }
@@ -227,7 +260,57 @@ final class ImaginedSwarm {
         if (needs != null) {
             report.put("memory", needs.report(ranges, question.partBytes(), plan, length));
         }
+        if (needs != null && (mixture == null || mixture.chosen().kind() == MixturePlanner.Kind.LAYERS)) {
+            GroupQuestion groups = groups(question, stages(plan, parts, split, new GroupWork(needs, kind, length)));
+            report.put("choices", new ChoiceReport(question, groups, called).of(GroupPlanner.plan(groups), Map.of()));
+        }
         return report;
+    }
+
+    /** Each shard of a split model is a stage of its own, even beside another on the same node. */
+    private static List<GroupQuestion.Stage> stages(
+            PlacementPlan plan, List<LayerWeights.Part> parts, boolean split, GroupWork work) {
+        var stages = new ArrayList<GroupQuestion.Stage>();
+        for (PlacementPlan.Run run : plan.runs()) {
+            List<LayerWeights.Part> own = parts.subList(run.firstPart(), run.lastPart() + 1);
+            var whole = new LayerWeights.Part(
+                    new LayerRange(
+                            own.getFirst().layers().first(),
+                            own.getLast().layers().last()),
+                    own.stream().mapToLong(LayerWeights.Part::memoryBytes).sum(),
+                    own.stream().mapToLong(LayerWeights.Part::tokenBytes).sum());
+            (split ? own : List.of(whole))
+                    .forEach(part -> stages.add(new GroupQuestion.Stage(run.node(), work.of(part))));
+        }
+        return stages;
+    }
+
+    private GroupQuestion groups(PlacementPlanner.Question placement, List<GroupQuestion.Stage> stages) {
+        double bytes =
+                stages.stream().mapToLong(stage -> stage.work().tokenBytes()).sum();
+        var nodes = new HashMap<NodeId, GroupQuestion.Node>();
+        for (PlacementPlanner.Candidate node : placement.candidates()) {
+            long nanos = PlacementPlanner.nanosOf(placement, node).stream()
+                    .mapToLong(Long::longValue)
+                    .sum();
+            Result.Paging experts = Objects.requireNonNull(paging.get(node.id()));
+            String busy = experts.isHolder() || experts.limitBytes() > 0 ? "it pages or holds experts" : "";
+            nodes.put(
+                    node.id(),
+                    new GroupQuestion.Node(
+                            1e9 * bytes / Math.max(1, nanos),
+                            node.memoryBytes(),
+                            new GroupQuestion.Host(node.id().toHex(), 1),
+                            1,
+                            busy,
+                            busy));
+        }
+        var network = new GroupQuestion.Network(
+                placement.coordinator(),
+                placement.links(),
+                (a, b) -> bandwidths.getOrDefault(Set.of(a, b), usualBandwidth),
+                Set.of());
+        return new GroupQuestion(stages, nodes, network, Privacy.NONE, placement.sequences(), false);
     }
 
     private static List<Long> nanos(List<LayerWeights.Part> parts, @Nullable Double bytesPerSecond) {

@@ -30,8 +30,9 @@ import tools.jackson.databind.json.JsonMapper;
 /** Tells which node would compute what, how fast that would be, and what each node is worth. */
 @Command(
         name = "plan",
-        description = "Show the placement of layers, the expected time per token, and what each node adds: "
-                + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
+        description =
+                "Show the placement of layers, the expected time per token alone, by layers and together, and what each node adds: "
+                        + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
@@ -167,6 +168,9 @@ public final class PlanCommand implements Callable<Integer> {
         if (plan.has("mixture")) {
             printMixture(plan.path("mixture"), out);
         }
+        if (plan.has("choices")) {
+            ChoiceText.print(plan.path("choices"), out);
+        }
         if (plan.has("memory")) { // An older coordinator does not tell it.
             out.println(ContextOptions.table(plan.path("memory")));
         }
@@ -179,9 +183,16 @@ public final class PlanCommand implements Callable<Integer> {
                     Locale.ROOT,
                     "  %-18s %s%s%n",
                     name(node.path("node").asString()),
-                    node.path("why").asString(),
+                    role(node, plan.path("choices")),
                     copies.isEmpty() ? "" : "; holds copies of layers " + copies);
         }
+    }
+
+    /** A node's "why" is about layers alone, and would call a helper left out. */
+    private static String role(JsonNode node, JsonNode choices) {
+        String help = ChoiceText.help(choices, node.path("node").asString());
+        String why = node.path("why").asString();
+        return help.isEmpty() ? why : node.path("computes").asBoolean() ? why + "; " + help : help;
     }
 
     private static void printMixture(JsonNode mixture, PrintStream out) {
@@ -223,12 +234,12 @@ public final class PlanCommand implements Callable<Integer> {
                 mixture.path("disk_bytes_per_second").asDouble() / 1e9);
     }
 
-    private static String range(JsonNode layers) {
+    static String range(JsonNode layers) {
         return layers.path(0).asInt() + "-" + layers.path(1).asInt();
     }
 
     /** Shortens a node id. */
-    private static String name(String node) {
+    static String name(String node) {
         return node.length() == 64 ? node.substring(0, 8) : node;
     }
 }
