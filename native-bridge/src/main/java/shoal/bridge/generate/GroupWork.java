@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.group.Cut;
 import shoal.bridge.kernel.group.Packing;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelLayout;
@@ -61,22 +62,24 @@ public record GroupWork(ContextMemory memory, String kind, int contextLength) {
         boolean mixture = config.experts() > 0;
         long queries = (long) config.heads() * config.headSize();
         long hidden = (long) Float.BYTES * config.hidden();
-        long feedForward = mixture ? config.expertsUsed() * hidden : input(config.feedForward()) + hidden;
+        long feedForward = mixture
+                ? config.expertsUsed() * hidden
+                : input(config.feedForward(), Cut.Rows.unit(config.feedForward())) + hidden;
         long keysAndValues = 2L * Float.BYTES * config.kvHeads() * config.headSize();
         // The stage's input is one more. A last stage also gathers before it drops the rows without logits, and gathers
         // the logits.
         int count = layers * (mixture ? 3 : 4) + layers - dealt + (last ? 3 : 1);
         return new StageWork.Exchanges(
                 count,
-                hidden + layers * (input(queries) + hidden + feedForward),
+                hidden + layers * (input(queries, queries / config.kvHeads()) + hidden + feedForward),
                 layers * keysAndValues
                         + (layers - dealt) * Float.BYTES * queries
                         + (last ? (long) Float.BYTES * config.vocabulary() : 0));
     }
 
-    /** The bytes of values that only a matrix reads. */
-    private long input(long values) {
-        return UNQUANTISED.contains(kind.split("/", -1)[0])
+    /** The bytes of values that only a matrix reads. They are packed if they are dealt out in whole blocks. */
+    private long input(long values, long unit) {
+        return UNQUANTISED.contains(kind.split("/", -1)[0]) || unit % Packing.BLOCK != 0
                 ? Float.BYTES * values
                 : values * Packing.BLOCK_BYTES / Packing.BLOCK;
     }

@@ -55,7 +55,8 @@ final class HostStage implements CompiledStage {
         leader = next;
     }
 
-    @Nullable GroupLeader leader() {
+    @Nullable
+    GroupLeader leader() {
         return leader;
     }
 

@@ -184,17 +184,20 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable Model model() {
+    @Nullable
+    Model model() {
         return model;
     }
 
     /** As {@link Upkeep#ready}. */
-    @Nullable Pipeline pipeline() {
+    @Nullable
+    Pipeline pipeline() {
         return pipelineOf(upkeep.ready());
     }
 
     /** As {@link Upkeep#accepting}. */
-    @Nullable Pipeline accepting() {
+    @Nullable
+    Pipeline accepting() {
         return pipelineOf(upkeep.accepting());
     }
 

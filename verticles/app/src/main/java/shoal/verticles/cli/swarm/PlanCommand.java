@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -175,10 +176,7 @@ public final class PlanCommand implements Callable<Integer> {
             out.println(ContextOptions.table(plan.path("memory")));
         }
         for (JsonNode node : plan.path("nodes")) {
-            var copies = new StringBuilder();
-            node.path("copies")
-                    .forEach(
-                            range -> copies.append(copies.isEmpty() ? "" : ", ").append(range(range)));
+            String copies = joined(node.path("copies"));
             out.printf(
                     Locale.ROOT,
                     "  %-18s %s%s%n",
@@ -232,6 +230,21 @@ public final class PlanCommand implements Callable<Integer> {
                 Locale.ROOT,
                 "  a disk is taken to give %.1f GB/s, and all experts to be used alike%n%n",
                 mixture.path("disk_bytes_per_second").asDouble() / 1e9);
+    }
+
+    /** Ranges of layers, of which neighbours are told as one. */
+    private static String joined(JsonNode ranges) {
+        var text = new StringJoiner(", ");
+        int first = ranges.at("/0/0").asInt(0);
+        for (int i = 0; i < ranges.size(); i++) {
+            int last = ranges.path(i).path(1).asInt();
+            int next = ranges.path(i + 1).path(0).asInt(-1);
+            if (next != last + 1) {
+                text.add(first + "-" + last);
+                first = next;
+            }
+        }
+        return text.toString();
     }
 
     static String range(JsonNode layers) {
