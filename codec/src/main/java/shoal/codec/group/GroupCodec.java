@@ -48,21 +48,25 @@ public final class GroupCodec {
                 putList(out, m.ports(), port -> out.putVarint(port));
             }
             case GroupMessage.Linked _ -> out.putByte(5);
+            case GroupMessage.Survey m -> put(out.putByte(6), m.other());
+            case GroupMessage.Knock _ -> out.putByte(7);
+            case GroupMessage.Distance m -> out.putByte(8).putVarint(m.roundTripNanos());
         }
         return new Frame.Group(out.asBuffer());
     }
 
     private static void put(ByteWriter out, Assignment group) {
         put(out.putHash(group.file()).putText(group.name()).putVarint(group.size()), group.layers());
-        putList(
-                out,
-                group.members(),
-                member -> putList(
-                        out.putHash(member.id().hash()),
-                        member.endpoints(),
-                        at -> out.putText(at.host()).putVarint(at.port())));
+        putList(out, group.members(), member -> put(out, member));
         put(out, group.deal());
         out.putByte(bit(group.forced()));
+    }
+
+    private static void put(ByteWriter out, Contact node) {
+        putList(
+                out.putHash(node.id().hash()),
+                node.endpoints(),
+                at -> out.putText(at.host()).putVarint(at.port()));
     }
 
     private static void put(ByteWriter out, GroupMessage.Standing standing) {
@@ -136,7 +140,10 @@ public final class GroupCodec {
                 new GroupMessage.Link(
                         in.readHash("file"), layers(in), list(in, "ports", MAX_MEMBERS, () -> number(in, "port")));
             case 5 -> new GroupMessage.Linked();
-            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..5");
+            case 6 -> new GroupMessage.Survey(contact(in));
+            case 7 -> new GroupMessage.Knock();
+            case 8 -> new GroupMessage.Distance(large(in, "round trip"));
+            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..8");
         };
     }
 

@@ -3,6 +3,7 @@ package shoal.codec.group;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 
@@ -96,4 +97,12 @@ public sealed interface GroupMessage {
     }
 
     record Linked() implements GroupMessage {}
+
+    /** A coordinator has a node time the way to another one's port for meshes. The answer is {@link Distance}. */
+    record Survey(Contact other) implements GroupMessage {}
+
+    /** A node asks another to open its port for meshes. The answer is {@link Listening}. */
+    record Knock() implements GroupMessage {}
+
+    record Distance(long roundTripNanos) implements GroupMessage {}
 }

@@ -103,7 +103,13 @@ public final class GroupVerticle extends VerticleBase {
                 helping(from, invite.file(), invite.layers()).invite(invite);
             case GroupMessage.Link link ->
                 helping(from, link.file(), link.layers()).link(link);
-            case GroupMessage.Report _, GroupMessage.Listening _, GroupMessage.Linked _ ->
+            case GroupMessage.Survey survey ->
+                from.isCoordinatorOf(profile.cluster().name())
+                        ? Surveying.survey(around, survey.other())
+                        : Future.failedFuture("only a coordinator of this cluster may have ways timed");
+            case GroupMessage.Knock _ ->
+                helps() ? Surveying.open(around) : Future.failedFuture("it helps with no stage");
+            case GroupMessage.Report _, GroupMessage.Listening _, GroupMessage.Linked _, GroupMessage.Distance _ ->
                 throw new MalformedException("an answer came where a question belongs");
         };
     }
