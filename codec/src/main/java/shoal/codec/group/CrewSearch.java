@@ -14,7 +14,7 @@ final class CrewSearch {
     /** A helper must save about this part of its stage's time, since it also is one more machine that can stall. */
     private static final double HELPER_PRICE = 1.03;
 
-    /** A coordinator measures the links between so many nodes only. */
+    /** The ways between all candidates are timed, and a larger group gains little. */
     private static final int MOST_CANDIDATES = 15;
 
     /** In later rounds helpers only drop out, so the search ends. */
@@ -133,7 +133,7 @@ final class CrewSearch {
     }
 
     /** Helpers are ranked by id, so that their rows do not depend on which of them was measured faster. */
-    private static List<NodeId> with(List<NodeId> members, List<NodeId> more) {
+    static List<NodeId> with(List<NodeId> members, List<NodeId> more) {
         var all = new ArrayList<>(members);
         all.addAll(more);
         Collections.sort(all.subList(1, all.size()));

@@ -15,7 +15,7 @@ final class GroupCost {
     private static final double STRAGGLING = 1.08;
 
     /** What a member spends on sending one message and receiving one. */
-    private static final double MESSAGE_NANOS = 15_000;
+    private static final double MESSAGE_NANOS = 10_000;
 
     /** Sealing, copying and opening a byte. */
     private static final double HANDLING_NANOS_PER_BYTE = 1;

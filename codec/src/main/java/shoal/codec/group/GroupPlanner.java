@@ -3,6 +3,7 @@ package shoal.codec.group;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -69,9 +70,19 @@ public final class GroupPlanner {
         return new CrewSearch(question, Double.POSITIVE_INFINITY).among(CrewSearch.candidates(question));
     }
 
-    /** Whether any stage has a node that may help with it. */
-    public static boolean hasCandidates(GroupQuestion question) {
-        return !CrewSearch.candidates(question).stream().allMatch(List::isEmpty);
+    /** The ways that any group of this pipeline could need. It is empty where no node can help. */
+    public static Set<Distances.Way> ways(GroupQuestion question) {
+        var ways = new HashSet<Distances.Way>();
+        List<List<NodeId>> candidates = CrewSearch.candidates(question);
+        for (int stage = 0; stage < candidates.size(); stage++) {
+            List<NodeId> all =
+                    CrewSearch.with(List.of(question.stages().get(stage).leader()), candidates.get(stage));
+            for (int rank = 1; rank < all.size(); rank++) {
+                NodeId higher = all.get(rank);
+                all.subList(0, rank).forEach(lower -> ways.add(new Distances.Way(lower, higher)));
+            }
+        }
+        return ways;
     }
 
     /** Offers each node without a stage to one stage only: the one that is slowest with those offered before. */

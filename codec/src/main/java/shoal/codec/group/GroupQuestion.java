@@ -44,13 +44,13 @@ public record GroupQuestion(
 
     /**
      * @param ways as they are, and not rounded to a local network's
-     * @param unlinked pairs of nodes that have failed to connect
+     * @param unlinked pairs of nodes that have failed to connect, with the reason
      */
     public record Network(
             NodeId coordinator,
             LinkTimes ways,
             ToDoubleBiFunction<NodeId, NodeId> bitsPerSecond,
-            Set<Set<NodeId>> unlinked) {
+            Map<Set<NodeId>, String> unlinked) {
         /** What is assumed between two machines. */
         public static final double USUAL_BITS_PER_SECOND = 1e9;
 
@@ -86,8 +86,9 @@ public record GroupQuestion(
         }
         int threads = node.threads();
         for (NodeId member : members) {
-            if (network.unlinked().contains(Set.of(member, helper))) {
-                return "it could not be linked; see whether a firewall blocks compute.groupPort";
+            String unlinked = network.unlinked().get(Set.of(member, helper));
+            if (unlinked != null) {
+                return unlinked;
             } else if (network.ways().nanos(member, helper) >= LinkTimes.FAR_NANOS) {
                 return "it is not on the same local network";
             }

@@ -9,7 +9,6 @@ import static shoal.codec.pipeline.PlacementPlanner.MANY;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -58,7 +57,7 @@ class GroupPlannerTest {
         final List<GroupQuestion.Stage> stages = new ArrayList<>();
         final Map<NodeId, Node> nodes = new HashMap<>();
         final Map<NodeId, Long> distance = new HashMap<>();
-        final Set<Set<NodeId>> unlinked = new HashSet<>();
+        final Map<Set<NodeId>, String> unlinked = new HashMap<>();
         Privacy privacy = Privacy.NONE;
         double bitsPerSecond = 1e9;
         int sequences = 1;
@@ -159,7 +158,7 @@ class GroupPlannerTest {
     void aFarOrUnlinkedNodeDoesNotHelp() {
         Swarm swarm = pair().node(A, 1, 16).node(C, 20, 16).node(D, 20, 16);
         swarm.distance.put(C, 3_000_000L);
-        swarm.unlinked.add(Set.of(A, D));
+        swarm.unlinked.put(Set.of(A, D), "a firewall");
         assertEquals(Set.of(A, B), swarm.members(0));
     }
 

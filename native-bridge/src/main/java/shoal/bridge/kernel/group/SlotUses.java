@@ -38,8 +38,7 @@ record SlotUses(List<Op> ops, List<Slot> results) {
     }
 
     /** The scale to which all readers round the slot, or null if one needs it in F32. */
-    @Nullable
-    ActivationScale roundedTo(Slot slot, int from) {
+    @Nullable ActivationScale roundedTo(Slot slot, int from) {
         ActivationScale found = null;
         for (Op op : readers(slot, from)) {
             if (!(op instanceof Op.MatMul product) || product.weights().type().blockValues() == 1) {

@@ -30,8 +30,7 @@ record ExpertLayer(int experts, Op.Linear gate, Op.Linear up, Op.Linear down, Op
     }
 
     /** Null if all experts are mapped. */
-    @Nullable
-    PagedWeights paged() {
+    @Nullable PagedWeights paged() {
         return down.weights() instanceof PagedWeights paged ? paged : null;
     }
 

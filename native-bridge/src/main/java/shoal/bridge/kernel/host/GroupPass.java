@@ -67,8 +67,7 @@ final class GroupPass {
     }
 
     /** Why the leader had to finish alone, or null. */
-    @Nullable
-    MeshException failure() {
+    @Nullable MeshException failure() {
         return failure;
     }
 

@@ -156,8 +156,7 @@ record RoleVerticles(
     }
 
     /** A coordinator's HTTP server, or the gateway of a member that may ask; it starts after {@link #all}. */
-    @Nullable
-    ApiVerticle api() {
+    @Nullable ApiVerticle api() {
         if (!profile.api().enabled()) {
             return null;
         }

@@ -92,8 +92,7 @@ final class Link {
     }
 
     /** Reads what has come. Returns a message once it is whole, valid until the next call. */
-    @Nullable
-    ByteBuffer poll() throws IOException {
+    @Nullable ByteBuffer poll() throws IOException {
         while (true) {
             while (in.position() - opened >= Integer.BYTES) {
                 int head = in.getInt(opened);

@@ -1,7 +1,6 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -24,23 +23,18 @@ import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
 
 /** Gathers what is known of the nodes, and puts it to {@link GroupPlanner} on a worker. One event loop. */
 final class GroupChoice {
-    /** A tenth of a millisecond counts here, and a busy machine answers later than that. So many pings are needed. */
-    private static final int PINGS = 16;
-
-    private static final Duration PING_PAUSE = Duration.ofMinutes(1);
-
     private final Peers endpoint;
     private final Profile profile;
     private final Members members;
     private final ExpertOrders experts;
-    private final RoundTripBook roundTrips;
+    private final Placing placing;
+    private final Surveys surveys;
     private final GroupExperience experience = new GroupExperience();
 
     /**
@@ -58,12 +52,13 @@ final class GroupChoice {
         }
     }
 
-    GroupChoice(Peers endpoint, Commands commands, Profile profile, Members members, ExpertOrders experts) {
+    GroupChoice(Peers endpoint, Placing placing, Profile profile, Members members, ExpertOrders experts) {
         this.endpoint = endpoint;
         this.profile = profile;
         this.members = members;
         this.experts = experts;
-        roundTrips = new RoundTripBook(endpoint, commands, PINGS, PING_PAUSE);
+        this.placing = placing;
+        surveys = new Surveys(endpoint, members);
     }
 
     boolean isOff() {
@@ -83,15 +78,10 @@ final class GroupChoice {
                     present.stream().map(Groups.Formed::group).toList());
         }
         GroupFacts facts = facts(layout, reports);
-        // Where nobody could help, nobody is pinged.
-        return onWorker(() -> GroupPlanner.hasCandidates(facts.question(LinkTimes.LOCAL)))
-                .compose(any -> !any
-                        ? Future.succeededFuture(List.of())
-                        : ways(facts)
-                                .compose(ways -> onWorker(() -> {
-                                    GroupQuestion question = facts.question(ways);
-                                    return orders(facts, question, GroupPlanner.plan(question, crews(layout, present)));
-                                })));
+        // Forced groups do not depend on their ways.
+        return (facts.isForced() ? onWorker(rough(facts)) : surveyed(facts))
+                .compose(question ->
+                        onWorker(() -> orders(facts, question, GroupPlanner.plan(question, crews(layout, present)))));
     }
 
     /** What each choice would give, as {@link ChoiceReport} tells it. It changes nothing. */
@@ -104,9 +94,8 @@ final class GroupChoice {
             return Future.succeededFuture(Map.of());
         }
         GroupFacts facts = facts(layout, reports);
-        return ways(facts)
-                .compose(ways -> onWorker(() -> {
-                    GroupQuestion question = facts.question(ways);
+        return surveyed(facts)
+                .compose(question -> onWorker(() -> {
                     GroupPlan chosen = GroupPlanner.plan(question, crews(layout, present));
                     List<Assignment> orders = orders(facts, question, chosen);
                     var running = new HashMap<LayerRange, GroupMessage.Standing>();
@@ -125,8 +114,27 @@ final class GroupChoice {
         return endpoint.vertx().executeBlocking(work, false);
     }
 
-    private Future<LinkTimes> ways(GroupFacts facts) {
-        return roundTrips.measure(facts.nodes()).map(_ -> GroupFacts.ways(roundTrips.known(), endpoint.nodeId()));
+    /** The question as if all nodes of a local network could reach each other equally fast. */
+    private Callable<GroupQuestion> rough(GroupFacts facts) {
+        var ways = new GroupFacts.Ways(placing.links(), Map.of(), Map.of());
+        return () -> facts.question(ways);
+    }
+
+    /** Where no node could help, nothing is surveyed, and no node opens its port. */
+    private Future<GroupQuestion> surveyed(GroupFacts facts) {
+        Callable<GroupQuestion> rough = rough(facts);
+        return onWorker(() -> GroupPlanner.ways(rough.call()))
+                .compose(surveys::measure)
+                .compose(_ -> {
+                    var unlinked = new HashMap<>(surveys.distances().unreachable());
+                    experience
+                            .unlinked(System.nanoTime())
+                            .forEach(pair ->
+                                    unlinked.putIfAbsent(pair, "its leader could not link it, and tries again later"));
+                    var ways = new GroupFacts.Ways(
+                            placing.links(), surveys.distances().roundTrips(), unlinked);
+                    return onWorker(() -> facts.question(ways));
+                });
     }
 
     private GroupFacts facts(Layout layout, Map<NodeId, GroupMessage.Report> reports) {
@@ -152,7 +160,7 @@ final class GroupChoice {
                 layout,
                 nodes,
                 reports,
-                new GroupFacts.Lessons(busy, paces, experience.unlinked(now), experience.exchanges()));
+                new GroupFacts.Lessons(busy, paces, experience.exchanges()));
     }
 
     /** For each stage the group that runs it now, or its node alone. */

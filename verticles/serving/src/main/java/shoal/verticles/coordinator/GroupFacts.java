@@ -20,6 +20,7 @@ import shoal.codec.group.StageWork;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.SpeedWindow;
 import shoal.verticles.config.Profile;
 
 /**
@@ -35,9 +36,6 @@ record GroupFacts(
         List<Result.Capabilities> nodes,
         Map<NodeId, GroupMessage.Report> reports,
         Lessons lessons) {
-    /** What two event loops and QUIC add to a ping. A group's own exchanges do not pay that. */
-    private static final long PING_WORK_NANOS = 200_000;
-
     /** A stage of this size takes so long that one sample tells its speed, and further ones are minutes away. */
     private static final long LARGE_STAGE_BYTES = 2L << 30;
 
@@ -48,13 +46,17 @@ record GroupFacts(
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
      */
-    record Lessons(
-            Map<NodeId, String> busy,
-            Map<NodeId, Double> paces,
-            Set<Set<NodeId>> unlinked,
-            Map<LayerRange, Integer> exchanges) {}
+    record Lessons(Map<NodeId, String> busy, Map<NodeId, Double> paces, Map<LayerRange, Integer> exchanges) {}
 
-    private boolean isForced() {
+    /**
+     * What is known of the network.
+     *
+     * @param rough the placement's ways, which count where none was surveyed
+     * @param unlinked as in {@link GroupQuestion.Network}
+     */
+    record Ways(LinkTimes rough, Map<Set<NodeId>, Long> roundTrips, Map<Set<NodeId>, String> unlinked) {}
+
+    boolean isForced() {
         return profile.coordinator().groups().equals("always");
     }
 
@@ -62,7 +64,7 @@ record GroupFacts(
         return layout.model().cutAs(layout.cut());
     }
 
-    GroupQuestion question(LinkTimes ways) {
+    GroupQuestion question(Ways known) {
         Model model = cutModel();
         var work = new GroupWork(
                 Placing.memory(model, profile), model.kind(), profile.compute().contextLength());
@@ -94,13 +96,13 @@ record GroupFacts(
         }
         var network = new GroupQuestion.Network(
                 coordinator.id(),
-                ways,
+                ways(known),
                 (a, b) -> Objects.requireNonNull(all.get(a))
                                 .host()
                                 .equals(Objects.requireNonNull(all.get(b)).host())
                         ? GroupQuestion.Network.LOOPBACK_BITS_PER_SECOND
                         : GroupQuestion.Network.USUAL_BITS_PER_SECOND,
-                lessons.unlinked());
+                known.unlinked());
         return new GroupQuestion(
                 stages,
                 all,
@@ -145,7 +147,8 @@ record GroupFacts(
         // A leader is not measured while it has helpers, so it must be past the JIT compiler's first work.
         boolean measured = node.speeds().stream()
                 .filter(speed -> speed.weights().equals(model.kind()))
-                .anyMatch(speed -> Placing.estimate(speed).hasSpread());
+                .anyMatch(speed -> SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach())
+                        .hasSpread());
         return isForced()
                         || measured
                         || bytes >= LARGE_STAGE_BYTES && !node.speeds().isEmpty()
@@ -183,19 +186,19 @@ record GroupFacts(
         return outer.isEmpty() && !node.equals(coordinator) ? hostOf(coordinator) : outer;
     }
 
-    /** The ways as an exchange meets them. One that is not known counts as far, so that it is not taken for a local one. */
-    static LinkTimes ways(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {
+    /** A coordinator is as far from others as a node on its machine is. */
+    private LinkTimes ways(Ways known) {
+        String own = hostOf(coordinator);
+        NodeId beside = nodes.stream()
+                .filter(node -> hostOf(node.contact()).equals(own))
+                .map(Result.Capabilities::node)
+                .findFirst()
+                .orElse(coordinator.id());
         return (from, to) -> {
-            if (from.equals(to)) {
-                return 0;
-            }
-            Long nanos = roundTrips.get(Set.of(from, to));
-            if (nanos == null && !from.equals(coordinator) && !to.equals(coordinator)) {
-                Long one = roundTrips.get(Set.of(from, coordinator));
-                Long other = roundTrips.get(Set.of(to, coordinator));
-                nanos = one == null || other == null ? null : (Long) (one + other);
-            }
-            return nanos == null ? LinkTimes.FAR_NANOS : Math.max(0, nanos - PING_WORK_NANOS) / 2;
+            NodeId one = from.equals(coordinator.id()) ? beside : from;
+            NodeId other = to.equals(coordinator.id()) ? beside : to;
+            Long roundTrip = one.equals(other) ? null : known.roundTrips().get(Set.of(one, other));
+            return roundTrip == null ? known.rough().nanos(from, to) : roundTrip / 2;
         };
     }
 }

@@ -17,11 +17,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
+import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
@@ -43,10 +47,14 @@ import shoal.codec.pipeline.SpeedWindow;
 import shoal.codec.pipeline.Way;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.RoundTrips;
 
 /** Weighs nodes by what was measured of them and of the ways between them, and has layers placed. One event loop. */
 final class Placing {
-    private static final Duration FRESH = Duration.ofMinutes(5);
+    private static final Logger LOG = LoggerFactory.getLogger(Placing.class);
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
+    private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final int MAX_PAIRWISE = 16;
 
     /** Until then a node's own figures are of the time since. */
     private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
@@ -56,9 +64,11 @@ final class Placing {
 
     private final Vertx vertx;
     private final Peers endpoint;
+    private final Commands commands;
     private final Profile profile;
     private final Set<NodeId> privateNodes;
-    private final RoundTripBook roundTrips;
+    private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
+    private final Map<Set<NodeId>, Long> measuredAt = new HashMap<>();
 
     /** Since when nodes are known to compute much slower than they were measured. */
     private final Map<NodeId, Long> slowSince = new HashMap<>();
@@ -66,8 +76,8 @@ final class Placing {
     Placing(Vertx vertx, Peers endpoint, Commands commands, Profile profile) {
         this.vertx = vertx;
         this.endpoint = endpoint;
+        this.commands = commands;
         this.profile = profile;
-        roundTrips = new RoundTripBook(endpoint, commands, 1, FRESH);
         privateNodes = profile.coordinator().privateNodeIds();
     }
 
@@ -128,13 +138,12 @@ final class Placing {
     /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
     Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
-        return roundTrips.measure(all).compose(_ -> {
-            Map<Set<NodeId>, Long> known = roundTrips.known();
-            LinkTimes links = links(known, endpoint.nodeId());
+        return measureWays(all).compose(_ -> {
+            LinkTimes links = links();
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node ->
-                            now.runsOn(node.node()) || known.containsKey(Set.of(endpoint.nodeId(), node.node())))
+                            now.runsOn(node.node()) || roundTrips.containsKey(Set.of(endpoint.nodeId(), node.node())))
                     .toList();
             return vertx.executeBlocking(
                     () -> {
@@ -170,9 +179,9 @@ final class Placing {
     Future<Planned> plan(
             Model model, Collection<Result.Capabilities> nodes, int sequences, boolean keep, boolean explain) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
-        Future<?> measured = keep ? Future.succeededFuture() : roundTrips.measure(all);
+        Future<?> measured = keep ? Future.succeededFuture() : measureWays(all);
         return measured.compose(_ -> {
-            Map<Set<NodeId>, Long> known = roundTrips.known();
+            Map<Set<NodeId>, Long> known = Map.copyOf(roundTrips);
             return vertx.executeBlocking(
                     () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
         });
@@ -441,7 +450,7 @@ final class Placing {
     private static SpeedWindow.@Nullable Estimate measured(Model model, Result.Capabilities node) {
         for (Result.Speed speed : node.speeds()) {
             if (speed.weights().equals(model.kind())) {
-                return estimate(speed);
+                return SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach());
             }
         }
         OptionalDouble others =
@@ -449,8 +458,55 @@ final class Placing {
         return others.isEmpty() ? null : SpeedWindow.Estimate.doubtful(Math.round(others.getAsDouble()));
     }
 
-    static SpeedWindow.Estimate estimate(Result.Speed speed) {
-        return SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach());
+    // ------------------------------------------------------------------------------------------- ways
+
+    /** Between this machine and each node, and, while these are not too many, between all of them. */
+    private Future<?> measureWays(List<Result.Capabilities> nodes) {
+        long now = System.nanoTime();
+        var contacts = nodes.stream().map(Result.Capabilities::contact).toList();
+        boolean pairwise = contacts.size() <= MAX_PAIRWISE;
+        var asking = new ArrayList<Future<?>>();
+        var mine = contacts.stream()
+                .filter(contact -> !isFresh(endpoint.nodeId(), contact.id(), now))
+                .toList();
+        if (!mine.isEmpty()) {
+            asking.add(RoundTrips.measure(endpoint, mine)
+                    .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos))));
+        }
+        for (int i = 0; pairwise && i < contacts.size(); i++) {
+            NodeId node = contacts.get(i).id();
+            List<Contact> others = contacts.subList(i + 1, contacts.size()).stream()
+                    .filter(contact -> !isFresh(node, contact.id(), now))
+                    .toList();
+            if (!others.isEmpty()) {
+                asking.add(commands.ask(node, new Command.PingPeers(others), Result.RoundTrips.class, PING_TIMEOUT)
+                        .onSuccess(trips -> trips.peers()
+                                .forEach(
+                                        trip -> learn(node, trip.node(), TimeUnit.MICROSECONDS.toNanos(trip.micros()))))
+                        .onFailure(failure -> LOG.debug("no round trips: {}", failure.getMessage())));
+            }
+        }
+        return Future.join(asking).otherwiseEmpty();
+    }
+
+    private boolean isFresh(NodeId a, NodeId b, long now) {
+        if (a.equals(b)) {
+            return true;
+        }
+        Long measured = measuredAt.get(Set.of(a, b));
+        return measured != null && now - measured < FRESH_NANOS;
+    }
+
+    private void learn(NodeId from, NodeId to, long nanos) {
+        if (!from.equals(to)) {
+            roundTrips.put(Set.of(from, to), nanos);
+            measuredAt.put(Set.of(from, to), System.nanoTime());
+        }
+    }
+
+    /** The ways as far as they are measured; all of a local network count alike. */
+    LinkTimes links() {
+        return links(Map.copyOf(roundTrips), endpoint.nodeId());
     }
 
     static LinkTimes links(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {

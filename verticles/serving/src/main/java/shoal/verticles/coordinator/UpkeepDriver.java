@@ -102,7 +102,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         members.bar(audits.liars()::isBarred);
         loading = new Loading(endpoint, bus, commands, members, finder);
         groups = new Groups(
-                endpoint, members, new GroupChoice(endpoint, commands, profile, members, expertOrders), this::layout);
+                endpoint, members, new GroupChoice(endpoint, placing, profile, members, expertOrders), this::layout);
         warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 
@@ -184,20 +184,17 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable
-    Model model() {
+    @Nullable Model model() {
         return model;
     }
 
     /** As {@link Upkeep#ready}. */
-    @Nullable
-    Pipeline pipeline() {
+    @Nullable Pipeline pipeline() {
         return pipelineOf(upkeep.ready());
     }
 
     /** As {@link Upkeep#accepting}. */
-    @Nullable
-    Pipeline accepting() {
+    @Nullable Pipeline accepting() {
         return pipelineOf(upkeep.accepting());
     }
 

@@ -2,7 +2,6 @@ package shoal.verticles.coordinator;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -34,6 +33,7 @@ class GroupFactsTest {
     private final List<Result.Capabilities> nodes = new ArrayList<>();
     private final Map<NodeId, Report> reports = new HashMap<>();
     private final Map<NodeId, String> busy = new HashMap<>();
+    private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
 
     @BeforeAll
     static void readModel() throws IOException {
@@ -80,8 +80,9 @@ class GroupFactsTest {
         Stream.of(keys).forEach(reader::set);
         var layout = new GroupChoice.Layout(
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
-        var lessons = new GroupFacts.Lessons(busy, Map.of(), Set.of(), Map.of());
-        return new GroupFacts(reader.read(), COORDINATOR, layout, nodes, reports, lessons).question(LinkTimes.LOCAL);
+        var lessons = new GroupFacts.Lessons(busy, Map.of(), Map.of());
+        return new GroupFacts(reader.read(), COORDINATOR, layout, nodes, reports, lessons)
+                .question(new GroupFacts.Ways(LinkTimes.LOCAL, roundTrips, Map.of()));
     }
 
     private Set<NodeId> members(String... keys) {
@@ -128,12 +129,13 @@ class GroupFactsTest {
     }
 
     @Test
-    void shortWaysCountAndUnknownOnesAreFar() {
-        NodeId a = node("192.0.2.1", CPU);
-        NodeId b = node("192.0.2.2", CPU);
-        NodeId c = node("192.0.2.3", CPU);
-        LinkTimes ways = GroupFacts.ways(Map.of(Set.of(a, b), 2_400_000L), COORDINATOR.id());
-        assertEquals(1_000_000, ways.nanos(a, b), 150_000);
-        assertTrue(ways.nanos(a, c) >= LinkTimes.FAR_NANOS);
+    void surveyedWaysCountAlsoForTheCoordinatorBesideANode() {
+        NodeId own = node("192.0.2.1", CPU);
+        NodeId other = node("192.0.2.2", CPU);
+        roundTrips.put(Set.of(own, other), 2_000_000L);
+        LinkTimes ways = question().network().ways();
+        assertEquals(1_000_000, ways.nanos(other, own));
+        assertEquals(1_000_000, ways.nanos(COORDINATOR.id(), other));
+        assertEquals(LinkTimes.LOCAL_NANOS, ways.nanos(COORDINATOR.id(), own));
     }
 }

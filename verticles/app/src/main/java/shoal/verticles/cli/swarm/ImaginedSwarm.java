@@ -309,7 +309,7 @@ final class ImaginedSwarm {
                 placement.coordinator(),
                 placement.links(),
                 (a, b) -> bandwidths.getOrDefault(Set.of(a, b), usualBandwidth),
-                Set.of());
+                Map.of());
         return new GroupQuestion(stages, nodes, network, Privacy.NONE, placement.sequences(), false);
     }
 

@@ -1,0 +1,75 @@
+package shoal.codec.group;
+
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import shoal.codec.base.NodeId;
+
+/** The ways between nodes as {@link GroupMessage.Survey}s found them. Other traffic only ever adds to a way, so the best recent one counts. */
+public final class Distances {
+    static final int SAMPLES = 3;
+    static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(1);
+    private static final long FAILED = Long.MAX_VALUE;
+
+    private final Map<Way, Surveyed> surveyed = new HashMap<>();
+
+    /** A member dials those of higher rank, and a firewall may allow only one direction. */
+    public record Way(NodeId from, NodeId to) {
+        Set<NodeId> ends() {
+            return Set.of(from, to);
+        }
+    }
+
+    private static final class Surveyed {
+        final Deque<Long> roundTrips = new ArrayDeque<>();
+        long lastNanos;
+        String trouble = "";
+    }
+
+    public boolean isDue(Way way, long nowNanos) {
+        Surveyed known = surveyed.get(way);
+        return known == null || known.roundTrips.size() < SAMPLES || nowNanos - known.lastNanos >= FRESH_NANOS;
+    }
+
+    public void timed(Way way, long roundTripNanos, long nowNanos) {
+        Surveyed known = surveyed.computeIfAbsent(way, _ -> new Surveyed());
+        known.lastNanos = nowNanos;
+        known.roundTrips.addLast(roundTripNanos);
+        if (known.roundTrips.size() > SAMPLES) {
+            known.roundTrips.removeFirst();
+        }
+    }
+
+    public void failed(Way way, String why, long nowNanos) {
+        timed(way, FAILED, nowNanos);
+        surveyed.computeIfAbsent(way, _ -> new Surveyed()).trouble = why;
+    }
+
+    /** In nanoseconds, of the pairs that have reached each other. */
+    public Map<Set<NodeId>, Long> roundTrips() {
+        var best = new HashMap<Set<NodeId>, Long>();
+        surveyed.forEach((way, known) -> best.merge(way.ends(), Collections.min(known.roundTrips), Math::min));
+        best.values().removeIf(nanos -> nanos == FAILED);
+        return best;
+    }
+
+    /** The pairs of which one has not reached the other in any recent survey, with the reason. */
+    public Map<Set<NodeId>, String> unreachable() {
+        var troubles = new HashMap<Set<NodeId>, String>();
+        surveyed.forEach((way, known) -> {
+            if (Collections.min(known.roundTrips) == FAILED) {
+                troubles.put(way.ends(), known.trouble);
+            }
+        });
+        return troubles;
+    }
+
+    /** Forgets the ways of all other nodes. */
+    public void retain(Set<NodeId> nodes) {
+        surveyed.keySet().removeIf(way -> !nodes.containsAll(way.ends()));
+    }
+}
