@@ -3,6 +3,7 @@ package shoal.verticles.coordinator;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -23,6 +24,7 @@ import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
@@ -79,7 +81,7 @@ final class GroupChoice {
         }
         GroupFacts facts = facts(layout, reports);
         // Forced groups do not depend on their ways.
-        return (facts.isForced() ? onWorker(rough(facts)) : surveyed(facts))
+        return (facts.isForced() ? onWorker(() -> unsurveyed(facts, LinkTimes.LOCAL)) : surveyed(facts))
                 .compose(question ->
                         onWorker(() -> orders(facts, question, GroupPlanner.plan(question, crews(layout, present)))));
     }
@@ -114,16 +116,19 @@ final class GroupChoice {
         return endpoint.vertx().executeBlocking(work, false);
     }
 
-    /** The question as if all nodes of a local network could reach each other equally fast. */
-    private Callable<GroupQuestion> rough(GroupFacts facts) {
-        var ways = new GroupFacts.Ways(placing.links(), Map.of(), Map.of());
-        return () -> facts.question(ways);
+    private static GroupQuestion unsurveyed(GroupFacts facts, LinkTimes ways) {
+        return facts.question(new GroupFacts.Ways(ways, Map.of(), Map.of()));
     }
 
     /** Where no node could help, nothing is surveyed, and no node opens its port. */
     private Future<GroupQuestion> surveyed(GroupFacts facts) {
-        Callable<GroupQuestion> rough = rough(facts);
-        return onWorker(() -> GroupPlanner.ways(rough.call()))
+        LinkTimes pinged = placing.links();
+        return onWorker(() -> {
+                    var ways = new HashSet<>(GroupPlanner.ways(unsurveyed(facts, pinged)));
+                    // A node that was busy when it was pinged may seem far.
+                    ways.addAll(GroupPlanner.ways(unsurveyed(facts, LinkTimes.LOCAL)));
+                    return ways;
+                })
                 .compose(surveys::measure)
                 .compose(_ -> {
                     var unlinked = new HashMap<>(surveys.distances().unreachable());
