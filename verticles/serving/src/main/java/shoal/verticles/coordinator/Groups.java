@@ -4,9 +4,11 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -21,6 +23,7 @@ import shoal.codec.group.Assignment;
 import shoal.codec.group.Deal;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
@@ -36,13 +39,30 @@ final class Groups {
     private static final Duration ANSWER = Duration.ofSeconds(5);
 
     /** A group, and the last word of those of its members that have answered. */
-    record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {}
+    record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {
+        /** Whether every helper has all the rows that it holds. */
+        boolean leaderLags() {
+            GroupMessage.Standing leader = standings.get(group.leader());
+            GroupFigures figures = leader == null ? null : leader.figures();
+            return figures != null
+                    && figures.shares().stream()
+                            .skip(1)
+                            .toList()
+                            .equals(group.deal().shares().stream()
+                                    .map(Deal.Share::held)
+                                    .toList());
+        }
+    }
 
     private final Peers endpoint;
     private final Members members;
     private final GroupChoice choice;
     private final Supplier<GroupChoice.@Nullable Layout> pipeline;
     private final Map<NodeId, GroupMessage.Report> reports = new HashMap<>();
+
+    /** The nodes that have led a group since they were last found slow. */
+    private final Set<NodeId> leaders = new HashSet<>();
+
     private List<Formed> formed = List.of();
     private List<Assignment> ordered = List.of();
 
@@ -68,6 +88,17 @@ final class Groups {
     Future<List<Formed>> refresh() {
         round = round.transform(_ -> tell());
         return round.transform(_ -> Future.succeededFuture(formed));
+    }
+
+    /**
+     * Whether a node's stage has become slow through its helpers, or their loss, so that moving its layers would not help. A leader that is
+     * slow itself has passed rows on to its helpers.
+     */
+    boolean explainSlowness(NodeId node) {
+        return leaders.remove(node)
+                && formed.stream()
+                        .filter(each -> each.group().leader().equals(node))
+                        .noneMatch(Formed::leaderLags);
     }
 
     /** Plans anew, because nodes or the pipeline have changed, or because time has passed. */
@@ -143,6 +174,8 @@ final class Groups {
         return Future.join(asked).otherwiseEmpty().andThen(_ -> {
             reports.keySet().retainAll(members.ids());
             reports.putAll(answers);
+            groups.forEach(group -> leaders.add(group.leader()));
+            leaders.retainAll(members.ids());
             formed = groups.stream()
                     .map(group -> new Formed(group, standings(group, groups, answers)))
                     .toList();

@@ -88,7 +88,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                 commands,
                 profile,
                 through -> feed(new UpkeepInput.Faulty(through.epoch())),
-                node -> feed(new UpkeepInput.Slow(node)));
+                this::slow);
         upkeep = new Upkeep(
                 new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()), generations::running);
         driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut);
@@ -280,6 +280,12 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     public void described(NodeId node) {
         Result.Capabilities known = members.get(node);
         feed(known == null ? new UpkeepInput.Silent(node) : new UpkeepInput.Described(member(known)));
+    }
+
+    private void slow(NodeId node) {
+        if (!groups.explainSlowness(node)) {
+            feed(new UpkeepInput.Slow(node));
+        }
     }
 
     private Member member(Result.Capabilities node) {
