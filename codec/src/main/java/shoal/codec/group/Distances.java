@@ -28,6 +28,7 @@ public final class Distances {
         final Deque<Long> roundTrips = new ArrayDeque<>();
         long lastNanos;
         String trouble = "";
+        double bitsPerSecond = GroupQuestion.Network.USUAL_BITS_PER_SECOND;
     }
 
     public boolean isDue(Way way, long nowNanos) {
@@ -35,18 +36,27 @@ public final class Distances {
         return known == null || known.roundTrips.size() < SAMPLES || nowNanos - known.lastNanos >= FRESH_NANOS;
     }
 
-    public void timed(Way way, long roundTripNanos, long nowNanos) {
+    public void timed(Way way, GroupMessage.Distance found, long nowNanos) {
+        note(way, found.roundTripNanos(), nowNanos).bitsPerSecond =
+                Math.min(bits(found.ownMegabits()), bits(found.otherMegabits()));
+    }
+
+    private static double bits(int megabits) {
+        return megabits == 0 ? GroupQuestion.Network.USUAL_BITS_PER_SECOND : 1e6 * megabits;
+    }
+
+    private Surveyed note(Way way, long roundTripNanos, long nowNanos) {
         Surveyed known = surveyed.computeIfAbsent(way, _ -> new Surveyed());
         known.lastNanos = nowNanos;
         known.roundTrips.addLast(roundTripNanos);
         if (known.roundTrips.size() > SAMPLES) {
             known.roundTrips.removeFirst();
         }
+        return known;
     }
 
     public void failed(Way way, String why, long nowNanos) {
-        timed(way, FAILED, nowNanos);
-        surveyed.computeIfAbsent(way, _ -> new Surveyed()).trouble = why;
+        note(way, FAILED, nowNanos).trouble = why;
     }
 
     /** In nanoseconds, of the pairs that have reached each other. */
@@ -55,6 +65,13 @@ public final class Distances {
         surveyed.forEach((way, known) -> best.merge(way.ends(), Collections.min(known.roundTrips), Math::min));
         best.values().removeIf(nanos -> nanos == FAILED);
         return best;
+    }
+
+    /** The speed of each surveyed pair's slower adapter. */
+    public Map<Set<NodeId>, Double> bitsPerSecond() {
+        var bits = new HashMap<Set<NodeId>, Double>();
+        surveyed.forEach((way, known) -> bits.merge(way.ends(), known.bitsPerSecond, Math::min));
+        return bits;
     }
 
     /** The pairs of which one has not reached the other in any recent survey, with the reason. */

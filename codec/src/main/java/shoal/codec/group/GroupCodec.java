@@ -50,7 +50,12 @@ public final class GroupCodec {
             case GroupMessage.Linked _ -> out.putByte(5);
             case GroupMessage.Survey m -> put(out.putByte(6), m.other());
             case GroupMessage.Knock _ -> out.putByte(7);
-            case GroupMessage.Distance m -> out.putByte(8).putVarint(m.roundTripNanos());
+            case GroupMessage.Distance m ->
+                out.putByte(8)
+                        .putVarint(m.roundTripNanos())
+                        .putVarint(m.ownMegabits())
+                        .putVarint(m.otherMegabits());
+            case GroupMessage.Opened m -> out.putByte(9).putVarint(m.port()).putVarint(m.megabits());
         }
         return new Frame.Group(out.asBuffer());
     }
@@ -142,8 +147,11 @@ public final class GroupCodec {
             case 5 -> new GroupMessage.Linked();
             case 6 -> new GroupMessage.Survey(contact(in));
             case 7 -> new GroupMessage.Knock();
-            case 8 -> new GroupMessage.Distance(large(in, "round trip"));
-            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..8");
+            case 8 ->
+                new GroupMessage.Distance(
+                        large(in, "round trip"), number(in, "own megabits"), number(in, "other megabits"));
+            case 9 -> new GroupMessage.Opened(number(in, "port"), number(in, "megabits"));
+            default -> throw new MalformedException("the kind of a group's message is " + kind + ", allowed 0..9");
         };
     }
 

@@ -101,8 +101,16 @@ public sealed interface GroupMessage {
     /** A coordinator has a node time the way to another one's port for meshes. The answer is {@link Distance}. */
     record Survey(Contact other) implements GroupMessage {}
 
-    /** A node asks another to open its port for meshes. The answer is {@link Listening}. */
+    /** A node asks another to open its port for meshes. The answer is {@link Opened}. */
     record Knock() implements GroupMessage {}
 
-    record Distance(long roundTripNanos) implements GroupMessage {}
+    /** @param megabits a second, of its adapter towards the asking node; 0 if that is not known */
+    record Opened(int port, int megabits) implements GroupMessage {
+        public Opened {
+            Bounds.requireRange("port", port, 1, 65_535);
+        }
+    }
+
+    /** The speeds are those of both nodes' adapters, as in {@link Opened}. */
+    record Distance(long roundTripNanos, int ownMegabits, int otherMegabits) implements GroupMessage {}
 }

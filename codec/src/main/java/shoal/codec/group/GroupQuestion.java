@@ -51,7 +51,7 @@ public record GroupQuestion(
             LinkTimes ways,
             ToDoubleBiFunction<NodeId, NodeId> bitsPerSecond,
             Map<Set<NodeId>, String> unlinked) {
-        /** What is assumed between two machines. */
+        /** What is assumed between two machines whose adapters tell no speed. */
         public static final double USUAL_BITS_PER_SECOND = 1e9;
 
         /** What is assumed within one machine. */

@@ -22,8 +22,10 @@ class DistancesTest {
 
     @Test
     void theBestRecentSurveyCountsAndOneFailureDoesNot() {
-        distances.timed(WAY, 200, 0);
-        distances.timed(WAY, 900, 0);
+        distances.timed(WAY, new GroupMessage.Distance(200, 10_000, 0), 0);
+        assertEquals(Map.of(Set.of(A, B), 1e9), distances.bitsPerSecond());
+        distances.timed(WAY, new GroupMessage.Distance(900, 10_000, 2500), 0);
+        assertEquals(Map.of(Set.of(A, B), 2.5e9), distances.bitsPerSecond());
         assertTrue(distances.isDue(WAY, 0));
         distances.failed(WAY, "lost", 0);
         assertFalse(distances.isDue(WAY, Distances.FRESH_NANOS - 1));
@@ -44,7 +46,8 @@ class DistancesTest {
         for (GroupMessage message : List.of(
                 new GroupMessage.Survey(new Contact(B, List.of(new Endpoint("192.0.2.1", 51_820)))),
                 new GroupMessage.Knock(),
-                new GroupMessage.Distance(5_000_000_000L))) {
+                new GroupMessage.Opened(1, 2),
+                new GroupMessage.Distance(5_000_000_000L, 1, 2))) {
             assertEquals(message, GroupCodec.read(GroupCodec.write(message)));
         }
     }

@@ -3,6 +3,7 @@ package shoal.verticles.mesh;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.SocketChannel;
+import java.util.ArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import shoal.codec.base.Endpoint;
@@ -12,7 +13,7 @@ import shoal.codec.base.Endpoint;
  * takes. A ping over QUIC wakes two event loops, and in a young process that takes longer than a local network does.
  */
 public final class Handshakes {
-    private static final int TRIES = 8;
+    private static final int TRIES = 9;
 
     /** Up to here the thread spins, as it does in an exchange. */
     private static final long SPIN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -22,16 +23,20 @@ public final class Handshakes {
 
     private Handshakes() {}
 
-    /** The shortest round trip of a few, in nanoseconds. It blocks. @throws IOException if the port cannot be reached */
-    public static long fastest(Endpoint port) throws IOException {
+    /**
+     * The median round trip of a few, in nanoseconds. The shortest would hide a link's jitter, which every exchange meets. It blocks.
+     *
+     * @throws IOException if the port cannot be reached
+     */
+    public static long median(Endpoint port) throws IOException {
         var address = new InetSocketAddress(port.host(), port.port());
         long end = System.nanoTime() + PATIENCE_NANOS;
-        long best = Long.MAX_VALUE;
-        for (int i = 0; i < TRIES; i++) {
+        var times = new ArrayList<Long>();
+        while (times.size() < TRIES) {
             try {
-                best = Math.min(best, once(address, end));
+                times.add(once(address, end));
             } catch (IOException unreachable) {
-                if (i > 0) {
+                if (!times.isEmpty()) {
                     break;
                 }
                 throw new IOException(
@@ -40,7 +45,7 @@ public final class Handshakes {
                         unreachable);
             }
         }
-        return best;
+        return times.stream().sorted().toList().get(times.size() / 2);
     }
 
     private static long once(InetSocketAddress address, long endNanos) throws IOException {

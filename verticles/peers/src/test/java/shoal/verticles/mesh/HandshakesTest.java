@@ -1,13 +1,17 @@
 package shoal.verticles.mesh;
 
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 
 class HandshakesTest {
@@ -16,7 +20,9 @@ class HandshakesTest {
     @Test
     void anOpenPortIsTimed() throws IOException {
         try (var port = new MeshPort(new Endpoint(HOST, 0))) {
-            assertNotEquals(Long.MAX_VALUE, Handshakes.fastest(new Endpoint(HOST, port.port())));
+            var address = new Endpoint(HOST, port.port());
+            assertDoesNotThrow(() -> Handshakes.median(address));
+            assertEquals(0, LinkSpeed.towards(address));
         }
     }
 
@@ -25,9 +31,17 @@ class HandshakesTest {
         try (var deaf = new Socket()) {
             deaf.bind(new InetSocketAddress(HOST, 0));
             var address = new Endpoint(HOST, deaf.getLocalPort());
-            String why = assertThrows(IOException.class, () -> Handshakes.fastest(address))
+            String why = assertThrows(IOException.class, () -> Handshakes.median(address))
                     .getMessage();
             assertTrue(why.contains(address.toString()) && why.contains("compute.groupPort"), why);
         }
+    }
+
+    @Test
+    void onlyARealSpeedOfAnAdapterCounts(@TempDir Path folder) throws IOException {
+        Path file = folder.resolve("speed");
+        assertEquals(2500, LinkSpeed.read(Files.writeString(file, "2500\n")));
+        assertEquals(0, LinkSpeed.read(Files.writeString(file, "-1\n")));
+        assertEquals(0, LinkSpeed.read(Files.writeString(file, "10\n")));
     }
 }

@@ -117,7 +117,7 @@ final class GroupChoice {
     }
 
     private static GroupQuestion unsurveyed(GroupFacts facts, LinkTimes ways) {
-        return facts.question(new GroupFacts.Ways(ways, Map.of(), Map.of()));
+        return facts.question(new GroupFacts.Ways(ways, Map.of(), Map.of(), Map.of()));
     }
 
     /** Where no node could help, nothing is surveyed, and no node opens its port. */
@@ -137,7 +137,10 @@ final class GroupChoice {
                             .forEach(pair ->
                                     unlinked.putIfAbsent(pair, "its leader could not link it, and tries again later"));
                     var ways = new GroupFacts.Ways(
-                            placing.links(), surveys.distances().roundTrips(), unlinked);
+                            placing.links(),
+                            surveys.distances().roundTrips(),
+                            surveys.distances().bitsPerSecond(),
+                            unlinked);
                     return onWorker(() -> facts.question(ways));
                 });
     }

@@ -54,7 +54,11 @@ record GroupFacts(
      * @param rough the placement's ways, which count where none was surveyed
      * @param unlinked as in {@link GroupQuestion.Network}
      */
-    record Ways(LinkTimes rough, Map<Set<NodeId>, Long> roundTrips, Map<Set<NodeId>, String> unlinked) {}
+    record Ways(
+            LinkTimes rough,
+            Map<Set<NodeId>, Long> roundTrips,
+            Map<Set<NodeId>, Double> bitsPerSecond,
+            Map<Set<NodeId>, String> unlinked) {}
 
     boolean isForced() {
         return profile.coordinator().groups().equals("always");
@@ -101,7 +105,7 @@ record GroupFacts(
                                 .host()
                                 .equals(Objects.requireNonNull(all.get(b)).host())
                         ? GroupQuestion.Network.LOOPBACK_BITS_PER_SECOND
-                        : GroupQuestion.Network.USUAL_BITS_PER_SECOND,
+                        : known.bitsPerSecond().getOrDefault(Set.of(a, b), GroupQuestion.Network.USUAL_BITS_PER_SECOND),
                 known.unlinked());
         return new GroupQuestion(
                 stages,
@@ -197,7 +201,10 @@ record GroupFacts(
         return (from, to) -> {
             NodeId one = from.equals(coordinator.id()) ? beside : from;
             NodeId other = to.equals(coordinator.id()) ? beside : to;
-            Long roundTrip = one.equals(other) ? null : known.roundTrips().get(Set.of(one, other));
+            if (one.equals(other)) {
+                return LinkTimes.LOCAL.nanos(from, to);
+            }
+            Long roundTrip = known.roundTrips().get(Set.of(one, other));
             return roundTrip == null ? known.rough().nanos(from, to) : roundTrip / 2;
         };
     }

@@ -43,19 +43,19 @@ final class Surveys {
             Result.Capabilities to = members.get(way.to());
             if (from != null && to != null && distances.isDue(way, System.nanoTime())) {
                 asked.add(ask(from.contact(), to.contact())
-                        .onSuccess(nanos -> distances.timed(way, nanos, System.nanoTime()))
+                        .onSuccess(found -> distances.timed(way, found, System.nanoTime()))
                         .onFailure(failure -> failed(way, Bounds.printable(String.valueOf(failure.getMessage())))));
             }
         }
         return Future.join(asked).otherwiseEmpty();
     }
 
-    private Future<Long> ask(Contact from, Contact to) {
+    private Future<GroupMessage.Distance> ask(Contact from, Contact to) {
         return endpoint.connect(from)
                 .compose(peer -> peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Survey(to)), ANSWER))
                 .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
-                .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Distance(long nanos)
-                        ? Future.succeededFuture(nanos)
+                .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Distance found
+                        ? Future.succeededFuture(found)
                         : Future.failedFuture("it answered another question"));
     }
 

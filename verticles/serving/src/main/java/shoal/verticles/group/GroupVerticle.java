@@ -108,9 +108,12 @@ public final class GroupVerticle extends VerticleBase {
                         ? Surveying.survey(around, survey.other())
                         : Future.failedFuture("only a coordinator of this cluster may have ways timed");
             case GroupMessage.Knock _ ->
-                helps() ? Surveying.open(around) : Future.failedFuture("it helps with no stage");
-            case GroupMessage.Report _, GroupMessage.Listening _, GroupMessage.Linked _, GroupMessage.Distance _ ->
-                throw new MalformedException("an answer came where a question belongs");
+                helps() ? Surveying.open(around, from) : Future.failedFuture("it helps with no stage");
+            case GroupMessage.Report _,
+                    GroupMessage.Listening _,
+                    GroupMessage.Linked _,
+                    GroupMessage.Opened _,
+                    GroupMessage.Distance _ -> throw new MalformedException("an answer came where a question belongs");
         };
     }
 

@@ -82,7 +82,7 @@ class GroupFactsTest {
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
         var lessons = new GroupFacts.Lessons(busy, Map.of(), Map.of());
         return new GroupFacts(reader.read(), COORDINATOR, layout, nodes, reports, lessons)
-                .question(new GroupFacts.Ways(LinkTimes.LOCAL, roundTrips, Map.of()));
+                .question(new GroupFacts.Ways(LinkTimes.LOCAL, roundTrips, Map.of(), Map.of()));
     }
 
     private Set<NodeId> members(String... keys) {
