@@ -1,18 +1,18 @@
 package shoal.codec.group;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import shoal.codec.base.NodeId;
 
 /** The ways between nodes as {@link GroupMessage.Survey}s found them. Other traffic only ever adds to a way, so the best recent one counts. */
 public final class Distances {
     static final int SAMPLES = 3;
-    static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long FRESH_NANOS = Duration.ofMinutes(1).toNanos();
     private static final long FAILED = Long.MAX_VALUE;
 
     private final Map<Way, Surveyed> surveyed = new HashMap<>();

@@ -1,12 +1,12 @@
 package shoal.codec.group;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -16,12 +16,12 @@ import shoal.codec.base.NodeId;
  * and lasts twice as long each time that it is repeated.
  */
 public final class GroupExperience {
-    static final long LINKING_NANOS = TimeUnit.SECONDS.toNanos(40);
+    static final long LINKING_NANOS = Duration.ofSeconds(40).toNanos();
 
     /** A helper's rows may be tens of gigabytes. */
-    static final long FETCHING_NANOS = TimeUnit.MINUTES.toNanos(30);
+    static final long FETCHING_NANOS = Duration.ofMinutes(30).toNanos();
 
-    static final long FIRST_VERDICT_NANOS = TimeUnit.MINUTES.toNanos(2);
+    static final long FIRST_VERDICT_NANOS = Duration.ofMinutes(2).toNanos();
     private static final int MOST_DOUBLINGS = 5;
 
     /** A helper lags if it has less than this part of its planned share, in so many reports in a row between which tokens came. */
