@@ -3,6 +3,7 @@ package shoal.codec.group;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -111,4 +112,20 @@ public sealed interface GroupMessage {
     }
 
     record Linked() implements GroupMessage {}
+
+    /** A coordinator has a node time the way to another one's port for meshes. The answer is {@link Distance}. */
+    record Survey(Contact other) implements GroupMessage {}
+
+    /** A node asks another to open its port for meshes. The answer is {@link Opened}. */
+    record Knock() implements GroupMessage {}
+
+    /** @param megabits a second, of its adapter towards the asking node; 0 if that is not known */
+    record Opened(int port, int megabits) implements GroupMessage {
+        public Opened {
+            Bounds.requireRange("port", port, 1, 65_535);
+        }
+    }
+
+    /** The speeds are those of both nodes' adapters, as in {@link Opened}. */
+    record Distance(long roundTripNanos, int ownMegabits, int otherMegabits) implements GroupMessage {}
 }

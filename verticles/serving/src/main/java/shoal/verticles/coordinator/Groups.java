@@ -4,12 +4,15 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,8 +20,12 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
+import shoal.codec.group.Deal;
+import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.Peers;
@@ -32,7 +39,20 @@ final class Groups {
     private static final Duration ANSWER = Duration.ofSeconds(5);
 
     /** A group, and the last word of those of its members that have answered. */
-    record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {}
+    record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {
+        /** Whether every helper has all the rows that it holds. */
+        boolean leaderLags() {
+            GroupMessage.Standing leader = standings.get(group.leader());
+            GroupFigures figures = leader == null ? null : leader.figures();
+            return figures != null
+                    && figures.shares().stream()
+                            .skip(1)
+                            .toList()
+                            .equals(group.deal().shares().stream()
+                                    .map(Deal.Share::held)
+                                    .toList());
+        }
+    }
 
     /** Has the last word on who computes together, and learns of each order before a node does. */
     interface Overseer {
@@ -53,9 +73,12 @@ final class Groups {
     private final Peers endpoint;
     private final Members members;
     private final GroupChoice choice;
-    private final Supplier<@Nullable Model> model;
-    private final Supplier<@Nullable Pipeline> pipeline;
+    private final Supplier<GroupChoice.@Nullable Layout> pipeline;
     private final Map<NodeId, GroupMessage.Report> reports = new HashMap<>();
+
+    /** The nodes that have led a group since they were last found slow. */
+    private final Set<NodeId> leaders = new HashSet<>();
+
     private List<Formed> formed = List.of();
     private List<Assignment> ordered = List.of();
 
@@ -66,16 +89,10 @@ final class Groups {
     private Overseer overseer = new Overseer() {};
 
     /** @param pipeline gives the one that takes requests, or null */
-    Groups(
-            Peers endpoint,
-            Members members,
-            GroupChoice choice,
-            Supplier<@Nullable Model> model,
-            Supplier<@Nullable Pipeline> pipeline) {
+    Groups(Peers endpoint, Members members, GroupChoice choice, Supplier<GroupChoice.@Nullable Layout> pipeline) {
         this.endpoint = endpoint;
         this.members = members;
         this.choice = choice;
-        this.model = model;
         this.pipeline = pipeline;
     }
 
@@ -92,6 +109,17 @@ final class Groups {
     Future<List<Formed>> refresh() {
         round = round.transform(_ -> tell());
         return round.transform(_ -> Future.succeededFuture(formed));
+    }
+
+    /**
+     * Whether a node's stage has become slow through its helpers, or their loss, so that moving its layers would not help. A leader that is
+     * slow itself has passed rows on to its helpers.
+     */
+    boolean explainSlowness(NodeId node) {
+        return leaders.remove(node)
+                && formed.stream()
+                        .filter(each -> each.group().leader().equals(node))
+                        .noneMatch(Formed::leaderLags);
     }
 
     /** Plans anew, because nodes or the pipeline have changed, or because time has passed. */
@@ -117,11 +145,16 @@ final class Groups {
     }
 
     private Future<List<Assignment>> choose() {
-        Model known = model.get();
-        Pipeline through = pipeline.get();
-        return known == null || through == null
+        GroupChoice.Layout through = pipeline.get();
+        return through == null
                 ? Future.succeededFuture(List.of())
-                : choice.choose(known, through, members.working(), overseer.usable(Map.copyOf(reports)), formed);
+                : choice.choose(through, overseer.usable(Map.copyOf(reports)), formed);
+    }
+
+    /** What each choice would give for a pipeline, with the leaders' latest figures. Empty if one of its nodes has just gone. */
+    Future<Map<String, Object>> report(GroupChoice.Layout layout, PlacementPlanner.Question placement) {
+        return (choice.isOff() ? Future.succeededFuture(formed) : refresh())
+                .compose(present -> choice.report(layout, placement, overseer.usable(Map.copyOf(reports)), present));
     }
 
     private void log(List<Assignment> chosen) {
@@ -130,8 +163,12 @@ final class Groups {
                 LOG.info(
                         "layers {} are computed together by {}",
                         group.layers(),
-                        group.members().stream()
-                                .map(member -> member.id().toShortHex())
+                        IntStream.range(0, group.members().size())
+                                .mapToObj(rank -> group.members().get(rank).id().toShortHex() + " ("
+                                        + Math.round(100.0
+                                                * Division.asPlanned(group.deal())
+                                                        .share(rank)
+                                                / Deal.WHOLE) + " %)")
                                 .collect(Collectors.joining(", ")));
             }
         }
@@ -159,6 +196,8 @@ final class Groups {
             reports.keySet().retainAll(members.ids());
             reports.putAll(answers);
             overseer.obeyed(answers);
+            groups.forEach(group -> leaders.add(group.leader()));
+            leaders.retainAll(members.ids());
             formed = groups.stream()
                     .map(group -> new Formed(group, standings(group, groups, answers)))
                     .toList();

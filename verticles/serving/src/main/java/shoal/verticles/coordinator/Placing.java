@@ -139,7 +139,7 @@ final class Placing {
     Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return measureWays(all).compose(_ -> {
-            LinkTimes links = links(Map.copyOf(roundTrips), endpoint.nodeId());
+            LinkTimes links = links();
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node ->
@@ -219,9 +219,10 @@ final class Placing {
                         sequences,
                         keep,
                         withContext
-                                ? memory(model).cuts(ranges, profile.compute().contextLength())
+                                ? memory(model, profile)
+                                        .cuts(ranges, profile.compute().contextLength())
                                 : CutCosts.NONE,
-                        privacy(model, ranges));
+                        privacy(model, ranges, profile));
                 MixturePlanner.Choice mixture = model.experts().isEmpty()
                         ? null
                         : new MixturePlanner(question, new MixturePlanner.Mixture(model.experts(), parts), paging)
@@ -294,11 +295,12 @@ final class Placing {
         return new ModelParts(
                 ranges,
                 finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                memory(model).cuts(ranges, profile.compute().contextLength()),
-                privacy(model, ranges));
+                memory(model, profile).cuts(ranges, profile.compute().contextLength()),
+                privacy(model, ranges, profile));
     }
 
-    private Privacy privacy(Model model, List<LayerRange> ranges) {
+    static Privacy privacy(Model model, List<LayerRange> ranges, Profile profile) {
+        Set<NodeId> privateNodes = profile.coordinator().privateNodeIds();
         return new Privacy(
                 privateNodes,
                 IntStream.range(0, privateNodes.isEmpty() ? 0 : ranges.size())
@@ -307,7 +309,7 @@ final class Placing {
                         .collect(Collectors.toSet()));
     }
 
-    private ContextMemory memory(Model model) {
+    static ContextMemory memory(Model model, Profile profile) {
         return new ContextMemory(
                 model.config(), model.layout(), CacheType.of(profile.compute().cache()));
     }
@@ -318,7 +320,7 @@ final class Placing {
                 planned.model().name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex);
         report.put(
                 "memory",
-                memory(planned.model())
+                memory(planned.model(), profile)
                         .report(
                                 planned.parts(),
                                 planned.question().partBytes(),
@@ -412,7 +414,7 @@ final class Placing {
     }
 
     /** What a node has beside what it has loaded of other models, whose coordinators placed it there. */
-    private static long memoryFor(Model model, Result.Capabilities node) {
+    static long memoryFor(Model model, Result.Capabilities node) {
         Set<Hash256> own = new HashSet<>();
         model.manifest().shards().forEach(shard -> own.add(shard.piecesRoot()));
         long others = node.loaded().stream()
@@ -438,7 +440,7 @@ final class Placing {
     }
 
     /** How fast each node is taken to be with this model's weights; empty if none has told. */
-    private static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
+    static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
         return LikeSpeeds.of(nodes.stream()
                 .map(node -> new LikeSpeeds.Told(
                         node.node(), node.kernels() + " on " + node.cores() + " cores", measured(model, node)))
@@ -500,6 +502,11 @@ final class Placing {
             roundTrips.put(Set.of(from, to), nanos);
             measuredAt.put(Set.of(from, to), System.nanoTime());
         }
+    }
+
+    /** The ways as far as they are measured; all of a local network count alike. */
+    LinkTimes links() {
+        return links(Map.copyOf(roundTrips), endpoint.nodeId());
     }
 
     static LinkTimes links(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +31,9 @@ import tools.jackson.databind.json.JsonMapper;
 /** Tells which node would compute what, how fast that would be, and what each node is worth. */
 @Command(
         name = "plan",
-        description = "Show the placement of layers, the expected time per token, and what each node adds: "
-                + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
+        description =
+                "Show the placement of layers, the expected time per token alone, by layers and together, and what each node adds: "
+                        + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
@@ -167,21 +169,28 @@ public final class PlanCommand implements Callable<Integer> {
         if (plan.has("mixture")) {
             printMixture(plan.path("mixture"), out);
         }
+        if (plan.has("choices")) {
+            ChoiceText.print(plan.path("choices"), out);
+        }
         if (plan.has("memory")) { // An older coordinator does not tell it.
             out.println(ContextOptions.table(plan.path("memory")));
         }
         for (JsonNode node : plan.path("nodes")) {
-            var copies = new StringBuilder();
-            node.path("copies")
-                    .forEach(
-                            range -> copies.append(copies.isEmpty() ? "" : ", ").append(range(range)));
+            String copies = joined(node.path("copies"));
             out.printf(
                     Locale.ROOT,
                     "  %-18s %s%s%n",
                     name(node.path("node").asString()),
-                    node.path("why").asString(),
+                    role(node, plan.path("choices")),
                     copies.isEmpty() ? "" : "; holds copies of layers " + copies);
         }
+    }
+
+    /** A node's "why" is about layers alone, and would call a helper left out. */
+    private static String role(JsonNode node, JsonNode choices) {
+        String help = ChoiceText.help(choices, node.path("node").asString());
+        String why = node.path("why").asString();
+        return help.isEmpty() ? why : node.path("computes").asBoolean() ? why + "; " + help : help;
     }
 
     private static void printMixture(JsonNode mixture, PrintStream out) {
@@ -223,12 +232,27 @@ public final class PlanCommand implements Callable<Integer> {
                 mixture.path("disk_bytes_per_second").asDouble() / 1e9);
     }
 
-    private static String range(JsonNode layers) {
+    /** Ranges of layers, of which neighbours are told as one. */
+    private static String joined(JsonNode ranges) {
+        var text = new StringJoiner(", ");
+        int first = ranges.at("/0/0").asInt(0);
+        for (int i = 0; i < ranges.size(); i++) {
+            int last = ranges.path(i).path(1).asInt();
+            int next = ranges.path(i + 1).path(0).asInt(-1);
+            if (next != last + 1) {
+                text.add(first + "-" + last);
+                first = next;
+            }
+        }
+        return text.toString();
+    }
+
+    static String range(JsonNode layers) {
         return layers.path(0).asInt() + "-" + layers.path(1).asInt();
     }
 
     /** Shortens a node id. */
-    private static String name(String node) {
+    static String name(String node) {
         return node.length() == 64 ? node.substring(0, 8) : node;
     }
 }
