@@ -93,8 +93,12 @@ class HouseTest {
         may("verticles.mesh", "bridge.kernel.group", "codec.base", "codec.group");
         may("verticles.group", "bridge.kernel", "bridge.kernel.group", "bridge.kernel.host", "bridge.model");
         may("verticles.group", "bridge.model.arch", "codec.group", "codec.metainfo", "verticles.mesh");
+        may("verticles.group", "codec.command");
         may("verticles.inferencestage", "bridge.kernel.host");
         may("verticles.coordinator", "codec.group");
+        may("codec.group", "codec.pipeline");
+        may("bridge.generate", "bridge.kernel.group", "codec.group");
+        may("verticles.cli.swarm", "codec.group");
         may("codec.prefix", "codec.base", "codec.metainfo", "codec.wire");
         may("bridge.prefix", "bridge.kernel", "bridge.kernel.host", "bridge.model", "codec.base", "codec.prefix");
         may("verticles.prefix", "bridge.generate", "bridge.kernel", "bridge.model", "bridge.prefix");

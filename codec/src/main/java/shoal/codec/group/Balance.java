@@ -1,11 +1,11 @@
 package shoal.codec.group;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 
 /**
  * A leader's load balancing. After each batch it moves the shares towards equal computing times. A helper sits out for a while when its share
@@ -16,8 +16,8 @@ public final class Balance {
     /** A helper sits out below this part of its planned share, because its KV heads alone then hold up the others. */
     private static final double LEAST_OF_PLANNED = 0.2;
 
-    private static final long FIRST_REST_NANOS = TimeUnit.SECONDS.toNanos(10);
-    private static final long LONGEST_REST_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long FIRST_REST_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long LONGEST_REST_NANOS = Duration.ofMinutes(5).toNanos();
 
     /** The group counts as clearly faster from this ratio on. */
     private static final double CLEARLY = 1.1;

@@ -76,8 +76,8 @@ public final class HostKernels implements Kernels {
     }
 
     /** Prepares to compute one helper's part of a stage that another machine leads. It takes turns with the stages on their threads. */
-    public GroupHelper helper(StageProgram program, Deal deal, int rank, Offload offload) {
-        return new GroupHelper(program, deal, rank, operations, pool, offload);
+    public HelperStage helper(StageProgram program, Deal deal, int rank, Offload offload) {
+        return new HelperStage(program, deal, rank, operations, pool, offload);
     }
 
     /** These kernels for a network that is no stage, such as a projector. It shares their threads, so only one of the two may run. */

@@ -38,9 +38,9 @@ import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.Devices;
-import shoal.bridge.kernel.host.GroupHelper;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.kernel.host.HeldRows;
+import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
 import shoal.bridge.make.FileType;
@@ -131,7 +131,7 @@ class GroupTest {
                             .filter(each -> each.each() > 0)
                             .forEach(each -> each.bytes().fill((byte) 0));
                 }
-                GroupHelper helper = kernels.helper(program, deal, rank, offload);
+                HelperStage helper = kernels.helper(program, deal, rank, offload);
                 QueueMesh mesh = meshes.get(rank);
                 threads.add(
                         Thread.ofPlatform().daemon().start(() -> helper.serve(mesh, stage.contextLength(), _ -> {})));

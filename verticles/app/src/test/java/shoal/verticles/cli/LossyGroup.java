@@ -9,8 +9,8 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.group.Mesh;
-import shoal.bridge.kernel.host.GroupHelper;
 import shoal.bridge.kernel.host.GroupLeader;
+import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
 import shoal.bridge.model.Batch;
@@ -43,7 +43,7 @@ final class LossyGroup {
                     port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))),
                     Throwable::printStackTrace);
             Mesh mesh = seat.link(Set.of(0), Map.of());
-            GroupHelper helper = kernels.helper(
+            HelperStage helper = kernels.helper(
                     Architectures.program(file, stage.range(), StageSettings.of(kernels)),
                     Deal.even(2),
                     1,

@@ -23,7 +23,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 
 /**
- * Builds a node's meshes. Each member dials those of higher rank, so only helpers listen, and a node opens its port when it first helps. A
+ * Builds a node's meshes. Each member dials those of higher rank, so only helpers listen, and a node opens its port when it is first considered as one. A
  * caller begins with a ticket that is derived from the mesh's key and both ranks; any other caller is hung up on. This class is thread-safe,
  * and its methods block.
  */

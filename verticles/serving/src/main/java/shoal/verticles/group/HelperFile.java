@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.kernel.host.GroupHelper;
 import shoal.bridge.kernel.host.HeldRows;
+import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
 import shoal.bridge.model.ArrivingBytes;
@@ -124,7 +124,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     }
 
     /** A helper with an empty cache. Its rows do not depend on the two settings. */
-    GroupHelper helper(int contextLength, CacheType cacheType) {
+    HelperStage helper(int contextLength, CacheType cacheType) {
         var source = new ArrivingModel(file, this, true);
         StageProgram program =
                 Architectures.program(source, group.layers(), new StageSettings(kernels, contextLength, cacheType));

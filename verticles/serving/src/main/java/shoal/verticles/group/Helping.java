@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.group.Mesh;
-import shoal.bridge.kernel.host.GroupHelper;
+import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
@@ -28,7 +28,7 @@ final class Helping implements Membership {
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /** A mesh that is being built. */
-    private record Invited(GroupHelper helper, MeshPort.Seat seat, int contextLength) {}
+    private record Invited(HelperStage helper, MeshPort.Seat seat, int contextLength) {}
 
     private final Surroundings around;
     private final Assignment group;
@@ -117,7 +117,7 @@ final class Helping implements Membership {
         HelperFile held = file.result();
         Future<GroupMessage> listening = idle.transform(_ -> Blocking.run(around.context(), "invited", () -> {
                     held.load();
-                    GroupHelper helper = held.helper(invite.contextLength(), CacheType.of(invite.cacheType()));
+                    HelperStage helper = held.helper(invite.contextLength(), CacheType.of(invite.cacheType()));
                     if (!helper.schedule().equals(invite.schedule())) {
                         throw new CommandException(
                                 "its version computes this model in other steps; give both machines the same version");

@@ -22,7 +22,7 @@ import shoal.codec.group.Deal;
 import shoal.codec.group.Division;
 
 /** Computes one helper's rows, heads and experts of a stage, batch after batch, as the leader orders. It reads no other weights. */
-public final class GroupHelper {
+public final class HelperStage {
     private static final int MAX_SEQUENCES = 1 << 14;
     private static final int MAX_TOKENS = 1 << 16;
 
@@ -38,7 +38,7 @@ public final class GroupHelper {
     private int capacity;
     private IntConsumer computed = _ -> {};
 
-    GroupHelper(
+    HelperStage(
             StageProgram program, Deal deal, int rank, HostOperations operations, ComputePool pool, Offload offload) {
         this.program = program;
         this.deal = deal;
