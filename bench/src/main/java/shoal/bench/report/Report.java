@@ -30,8 +30,13 @@ public final class Report {
      *
      * @param value a median over pairs of one run where there are several
      * @param target what it is meant to reach, null where nothing is promised
+     * @param spread of the pairs' ratios; null where the bench does not give it
      */
-    public record Ratio(String what, double value, @Nullable Double target) {}
+    public record Ratio(
+            String what,
+            double value,
+            @Nullable Double target,
+            @Nullable Spread spread) {}
 
     public Report(String name, Machine machine) {
         this.name = name;
@@ -56,12 +61,18 @@ public final class Report {
     }
 
     public Report ratio(String what, double value) {
-        ratios.add(new Ratio(what, value, null));
+        ratios.add(new Ratio(what, value, null, null));
         return this;
     }
 
     public Report ratio(String what, double value, double target) {
-        ratios.add(new Ratio(what, value, target));
+        ratios.add(new Ratio(what, value, target, null));
+        return this;
+    }
+
+    /** The median of the ratios of pairs. */
+    public Report ratio(String what, Spread pairs, @Nullable Double target) {
+        ratios.add(new Ratio(what, pairs.median(), target, pairs));
         return this;
     }
 
@@ -128,6 +139,15 @@ public final class Report {
         int width = ratios.stream().mapToInt(ratio -> ratio.what().length()).reduce(72, Math::max);
         for (Ratio ratio : ratios) {
             text.append(String.format(Locale.ROOT, "%-" + width + "s %6.2f ×", ratio.what(), ratio.value()));
+            Spread spread = ratio.spread();
+            if (spread != null && spread.samples() > 1) {
+                text.append(String.format(
+                        Locale.ROOT,
+                        "  quartiles %.2f to %.2f of %d pairs",
+                        spread.lowerQuartile(),
+                        spread.upperQuartile(),
+                        spread.samples()));
+            }
             Double target = ratio.target();
             if (target != null) {
                 text.append(String.format(Locale.ROOT, "  (aim %.2f: %s)", target, verdict(ratio, target)));

@@ -25,6 +25,7 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Asks a swarm over HTTP and notes when each token came. */
 final class Client implements AutoCloseable {
@@ -94,11 +95,49 @@ final class Client implements AutoCloseable {
 
     /** Asks and reads to the end. @param heard gets the number of each piece when it comes, from 0 */
     Answer ask(String prompt, int tokens, IntConsumer heard) throws IOException, InterruptedException {
-        var body = JSON.createObjectNode()
-                .put("prompt", prompt)
-                .put("max_tokens", tokens)
-                .put("temperature", 0)
-                .put("stream", true);
+        return ask(greedy(tokens).put("prompt", prompt), heard);
+    }
+
+    /** Asks with token ids, so that the prompt's length is exact. */
+    Answer ask(int[] prompt, int tokens) throws IOException {
+        ObjectNode body = greedy(tokens);
+        Arrays.stream(prompt).forEach(body.putArray("prompt")::add);
+        return ask(body, _ -> {});
+    }
+
+    /** The log probability of each token of a greedy answer. */
+    List<Double> logProbabilities(String prompt, int tokens) throws IOException, InterruptedException {
+        ObjectNode body = greedy(tokens).put("prompt", prompt).put("logprobs", 1);
+        String answer = post("/completions", body);
+        JsonNode values = JSON.readTree(answer).at("/choices/0/logprobs/token_logprobs");
+        if (!values.isArray()) {
+            throw new IOException("the swarm says " + answer);
+        }
+        return values.valueStream().map(JsonNode::asDouble).toList();
+    }
+
+    /** Has the stages prove one token, and discards the result. */
+    void prove() throws IOException, InterruptedException {
+        post("/shoal/proof", JSON.createObjectNode().put("prompt", "a").put("tokens", 1));
+    }
+
+    private String post(String route, ObjectNode body) throws IOException, InterruptedException {
+        return http.send(
+                        HttpRequest.newBuilder(URI.create(base + route))
+                                .header("Content-Type", "application/json")
+                                .timeout(PATIENCE)
+                                .POST(HttpRequest.BodyPublishers.ofByteArray(JSON.writeValueAsBytes(body)))
+                                .build(),
+                        HttpResponse.BodyHandlers.ofString())
+                .body();
+    }
+
+    private static ObjectNode greedy(int tokens) {
+        return JSON.createObjectNode().put("max_tokens", tokens).put("temperature", 0);
+    }
+
+    private Answer ask(ObjectNode body, IntConsumer heard) throws IOException {
+        body.put("stream", true);
         body.putObject("stream_options").put("include_usage", true);
         // A blocking connection takes less from the swarm's cores than HttpClient, which hands each token through three
         // threads.

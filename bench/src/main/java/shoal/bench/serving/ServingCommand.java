@@ -2,11 +2,14 @@ package shoal.bench.serving;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import shoal.bench.race.Dllama;
 import shoal.bench.race.RandomModels;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
@@ -20,8 +23,16 @@ import shoal.verticles.cli.files.Models;
         description = "A swarm of processes on loopback: beside one process, with many users, and with stages killed.")
 public final class ServingCommand extends BenchCommand {
     private static final int MAX_LONG_PROMPT = 1 << 18;
-    private static final Set<String> PARTS =
-            Set.of("shipped", "hop", "decode", "prefill", "users", "kill", "peers", "fairness", "distance", "rpc");
+    private static final Set<String> PARTS = Set.of(
+            "shipped", "hop", "decode", "prefill", "users", "kill", "peers", "fairness", "distance", "rpc", "together");
+    private static final List<String> TOGETHER_SHAPES = List.of("llama-1b", "smollm3-3b");
+
+    /** Together takes many short turns, and the other parts a few long ones. */
+    private static final int TOGETHER_TOKENS = 24;
+
+    private static final int TOGETHER_ROUNDS = 11;
+    private static final int TOKENS = 96;
+    private static final int ROUNDS = 3;
 
     @Option(
             names = "--model",
@@ -39,16 +50,12 @@ public final class ServingCommand extends BenchCommand {
     @Option(
             names = "--like",
             paramLabel = "NAME",
-            description = "The shape of the random model (default: llama-1b, or gemma3-1b with fairness).")
+            description =
+                    "The shape of the random model (default: llama-1b; gemma3-1b with fairness; together takes llama-1b and smollm3-3b).")
     private @Nullable String like;
 
-    @Option(
-            names = "--type",
-            defaultValue = "Q8_0",
-            paramLabel = "TYPE",
-            description = "Its weights (default: ${DEFAULT-VALUE}).")
-    @SuppressWarnings("NullAway.Init")
-    private String type;
+    @Option(names = "--type", paramLabel = "TYPE", description = "Its weights (default: Q8_0, or Q4_K_M in together).")
+    private @Nullable String type;
 
     @Option(
             names = "--parts",
@@ -59,16 +66,16 @@ public final class ServingCommand extends BenchCommand {
                     + "hop, decode, prefill, users, kill (a spare takes over), peers (weights come from peers), "
                     + "fairness (short answers beside a long prompt, and its next turn), "
                     + "distance (stages 130 ms apart, with and without a draft model), "
+                    + "together (two nodes compute each layer together, beside one node), "
                     + "rpc (needs --peer) (default: ${DEFAULT-VALUE}).")
     @SuppressWarnings("NullAway.Init")
     private List<String> parts;
 
     @Option(
             names = "--tokens",
-            defaultValue = "96",
             paramLabel = "N",
-            description = "Tokens of each answer (default: ${DEFAULT-VALUE}).")
-    private int tokens;
+            description = "Tokens of each answer (default: " + TOKENS + ", or " + TOGETHER_TOKENS + " in together).")
+    private @Nullable Integer chosenTokens;
 
     @Option(
             names = "--prompt",
@@ -93,10 +100,10 @@ public final class ServingCommand extends BenchCommand {
 
     @Option(
             names = "--rounds",
-            defaultValue = "3",
             paramLabel = "N",
-            description = "How often all take their turn (default: ${DEFAULT-VALUE}).")
-    private int rounds;
+            description =
+                    "How often all take their turn (default: " + ROUNDS + ", or " + TOGETHER_ROUNDS + " in together).")
+    private @Nullable Integer chosenRounds;
 
     @Option(
             names = "--kills",
@@ -144,7 +151,8 @@ public final class ServingCommand extends BenchCommand {
     @Option(
             names = "--peer",
             paramLabel = "DIR",
-            description = "A folder with llama.cpp's rpc-server and llama-bench, built with GGML_RPC.")
+            description =
+                    "For rpc, a folder with llama.cpp's rpc-server and llama-bench, built with GGML_RPC; for together, one with distributed-llama's dllama.")
     private @Nullable Path peer;
 
     @Option(
@@ -179,6 +187,8 @@ public final class ServingCommand extends BenchCommand {
                         "--parts has '" + part + "', allowed are " + String.join(", ", PARTS) + ".");
             }
         }
+        int tokens = Objects.requireNonNullElse(chosenTokens, TOKENS);
+        int rounds = Objects.requireNonNullElse(chosenRounds, ROUNDS);
         if (tokens < 8 || prompt < 16 || rounds < 1 || kills < 1 || streams < 1 || spares < 1) {
             throw new IllegalArgumentException(
                     "--tokens is " + tokens + ", --prompt is " + prompt + ", --rounds is " + rounds
@@ -191,6 +201,9 @@ public final class ServingCommand extends BenchCommand {
         }
         if (parts.contains("rpc") && peer == null) {
             throw new IllegalArgumentException("rpc needs --peer DIR with llama.cpp's rpc-server and llama-bench.");
+        }
+        if (parts.contains("together")) {
+            return together();
         }
         var settings =
                 new Settings(model(), tokens, prompt, rounds, kills, streams, spares, seed, threads, kernels, logs);
@@ -227,6 +240,37 @@ public final class ServingCommand extends BenchCommand {
         return report;
     }
 
+    private Report together() throws IOException, InterruptedException {
+        if (Set.copyOf(parts).size() > 1) {
+            throw new IllegalArgumentException("together has models and rounds of its own. Give it to --parts alone.");
+        }
+        if (peer != null) {
+            Dllama.programIn(peer);
+        }
+        var models = new ArrayList<Path>();
+        if (model != null) {
+            models.add(Models.resolve(model));
+        } else {
+            for (String shape : like == null ? TOGETHER_SHAPES : List.of(like)) {
+                models.add(RandomModels.get(
+                        cache, shape, FileType.of(type == null ? "Q4_K_M" : type), ServingCommand::progress));
+            }
+        }
+        int tokens = Objects.requireNonNullElse(chosenTokens, TOGETHER_TOKENS);
+        int rounds = Objects.requireNonNullElse(chosenRounds, TOGETHER_ROUNDS);
+        var report = new Report("serving", Machine.described())
+                .setting("threads of each member", threads)
+                .setting("tokens", tokens)
+                .setting("prompt", prompt)
+                .setting("rounds", rounds);
+        for (Path file : models) {
+            var settings =
+                    new Settings(file, tokens, prompt, rounds, kills, streams, spares, seed, threads, kernels, logs);
+            new Together(settings, report, ServingCommand::progress).measure(peer);
+        }
+        return report;
+    }
+
     private Path model() throws IOException {
         if (model == null && like == null && parts.contains("distance")) {
             return Distance.bundledModel(); // Random weights write no prose, and nothing could guess them.
@@ -234,6 +278,6 @@ public final class ServingCommand extends BenchCommand {
         String shape = like != null ? like : parts.contains("fairness") ? "gemma3-1b" : "llama-1b";
         return model != null
                 ? Models.resolve(model)
-                : RandomModels.get(cache, shape, FileType.of(type), ServingCommand::progress);
+                : RandomModels.get(cache, shape, FileType.of(type == null ? "Q8_0" : type), ServingCommand::progress);
     }
 }

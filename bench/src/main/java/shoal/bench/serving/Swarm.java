@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -56,8 +57,13 @@ final class Swarm implements AutoCloseable {
      * @param stages that share the layers
      * @param nodes for each of them: the first computes
      * @param ready whether the others have the layers ready, and not only when they are needed
+     * @param split whether the model is cut into a shard for each stage, to which nodes are pinned
      */
-    record Shape(int stages, int nodes, boolean ready) {
+    record Shape(int stages, int nodes, boolean ready, boolean split) {
+        Shape(int stages, int nodes, boolean ready) {
+            this(stages, nodes, ready, true);
+        }
+
         /** A node for each stage, and no spare. */
         static Shape of(int stages) {
             return new Shape(stages, 1, true);
@@ -169,7 +175,11 @@ final class Swarm implements AutoCloseable {
         this.logs = settings.logs();
         try {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
-            split(model, shape.stages(), seeds);
+            if (shape.split()) {
+                split(model, shape.stages(), seeds);
+            } else {
+                Files.createSymbolicLink(seeds.resolve("model.gguf"), model.toRealPath());
+            }
             Member rendezvous = new Member("rendezvous", List.of("rendezvous", "--seed-dir", seeds.toString()));
             bootstrap = rendezvous.await("ready").path("quic").asString();
             var arguments = new ArrayList<>(List.of(
@@ -192,6 +202,22 @@ final class Swarm implements AutoCloseable {
             door.await("swarm_ready");
         } catch (IOException | InterruptedException | RuntimeException failure) {
             close();
+            throw failure;
+        }
+    }
+
+    /** One node has all layers of the unsplit model, and the others join it as its helpers. The caller warms them up. */
+    static Swarm unsplit(ServingCommand.Settings settings, int nodes) throws IOException, InterruptedException {
+        var swarm = new Swarm(
+                settings,
+                new Shape(1, 1, true, false),
+                null,
+                List.of("coordinator.groups=always", "coordinator.warmUpSeconds=0"));
+        try {
+            swarm.addNodes(Collections.nCopies(nodes - 1, 0));
+            return swarm;
+        } catch (IOException | InterruptedException | RuntimeException failure) {
+            swarm.close();
             throw failure;
         }
     }
@@ -229,18 +255,18 @@ final class Swarm implements AutoCloseable {
     /** Starts a node for each of these stages, one after another; returns when all are up. */
     void addNodes(List<Integer> stages) throws IOException, InterruptedException {
         for (int stage : stages) {
-            var node = new Member(
-                    "node" + started++,
-                    List.of(
-                            "node",
-                            "--bootstrap",
-                            bootstrap,
-                            "--threads",
-                            String.valueOf(threads),
-                            "--set",
-                            "compute.kernels=" + kernels,
-                            "--shard-id", // a small model would be placed on one node, where it is faster
-                            String.valueOf(stage)));
+            var arguments = new ArrayList<>(List.of(
+                    "node",
+                    "--bootstrap",
+                    bootstrap,
+                    "--threads",
+                    String.valueOf(threads),
+                    "--set",
+                    "compute.kernels=" + kernels));
+            if (shape.split()) { // A small model would be placed on one node, where it is faster.
+                arguments.addAll(List.of("--shard-id", String.valueOf(stage)));
+            }
+            var node = new Member("node" + started++, arguments);
             nodes.put(node.id(), node);
         }
     }
