@@ -3,6 +3,7 @@ package shoal.bench.report;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -24,6 +25,14 @@ class ReportTest {
         assertTrue(text.contains("1.25 ×  (aim 1.30: not reached)"), text);
         assertTrue(text.contains("note: another crashed once\n"), text);
         assertTrue(text.contains("reads 10.0 GB/s (one thread), 15.0 GB/s (2 threads)"), text);
+    }
+
+    @Test
+    void aRatioOfPairsHasItsQuartiles() {
+        Spread spread = Spread.of(List.of(4.0, Double.NaN, 1.0, 3.0, 2.0));
+        assertEquals(new Spread(1.75, 2.5, 3.25, 4), spread); // as numpy.quantile gives them
+        String text = new Report("race", MACHINE).ratio("a", spread, 2.0).toText();
+        assertTrue(text.contains("2.50 ×  quartiles 1.75 to 3.25 of 4 pairs  (aim 2.00: reached)"), text);
     }
 
     @Test

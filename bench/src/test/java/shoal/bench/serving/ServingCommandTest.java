@@ -17,13 +17,24 @@ class ServingCommandTest {
     Path folder;
 
     @ParameterizedTest
-    @CsvSource({"--parts,nothing,--parts has 'nothing'", "--tokens,3,--tokens is 3", "--parts,rpc,rpc needs --peer DIR"
+    @CsvSource({
+        "--parts,nothing,--parts has 'nothing'",
+        "--tokens,3,--tokens is 3",
+        "--parts,rpc,rpc needs --peer DIR",
+        "--parts,'hop,together',Give it to --parts alone"
     })
     void mistakesAreNamed(String option, String value, String message) {
         var command = new ServingCommand();
         new CommandLine(command).parseArgs(option, value);
         var failure = assertThrows(IllegalArgumentException.class, command::call);
         assertTrue(failure.getMessage().contains(message), failure.getMessage());
+    }
+
+    @Test
+    void aMissingDllamaIsNamedBeforeAModelIsMade() {
+        var command = new ServingCommand();
+        new CommandLine(command).parseArgs("--parts=together", "--peer=" + folder, "--like=none");
+        assertTrue(assertThrows(IOException.class, command::call).getMessage().contains("dllama is missing"));
     }
 
     @Test
