@@ -29,6 +29,7 @@ import shoal.verticles.cli.model.SamplingOptions;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.demo.Demo;
 import shoal.verticles.demo.ExpertsDemo;
+import shoal.verticles.demo.TogetherDemo;
 import shoal.verticles.store.ModelSplitter;
 
 /** Runs a whole swarm on one machine. */
@@ -94,6 +95,12 @@ final class DemoCommand implements Callable<Integer> {
             description = "Run a mixture whose experts other nodes hold, and see them come and go.")
     private boolean experts;
 
+    @Option(
+            names = "--together",
+            description =
+                    "Get one answer from one, two and four machines that compute each layer together, and compare the rates.")
+    private boolean together;
+
     @Option(names = "--keep", description = "Leave the swarm running.")
     private boolean keep;
 
@@ -109,6 +116,9 @@ final class DemoCommand implements Callable<Integer> {
             int stopped = Demo.stop();
             System.out.println(stopped == 0 ? "No swarm is running." : "Ended " + stopped + " swarm(s).");
             return CommandLine.ExitCode.OK;
+        }
+        if (together) {
+            return computeTogether();
         }
         if (experts) {
             return pageExperts();
@@ -132,13 +142,29 @@ final class DemoCommand implements Callable<Integer> {
                 new Program());
     }
 
-    private int pageExperts() throws IOException, InterruptedException {
-        for (String option : List.of("--nodes", "--shards", "--magnet", "--keep")) {
+    private int computeTogether() throws IOException, InterruptedException {
+        refuseBeside("--together", "--nodes", "--shards", "--magnet", "--keep", "--kill", "--experts");
+        requireRange("--tokens", tokens, 1 << 20);
+        if (tokens == 1) {
+            throw new ProfileException("--together times the tokens after the first. Ask for 2 --tokens or more.");
+        }
+        Path model = modelName == null ? null : Models.resolve(modelName);
+        return TogetherDemo.run(
+                new TogetherDemo.Options(model, prompt(model), tokens, samplingOptions.sampling(false), json),
+                new Program());
+    }
+
+    private void refuseBeside(String kind, String... options) {
+        for (String option : options) {
             if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
                 throw new ProfileException(
-                        "--experts starts a swarm of its own shape, and ends it. Leave " + option + " out.");
+                        kind + " starts a swarm of its own shape, and ends it. Leave " + option + " out.");
             }
         }
+    }
+
+    private int pageExperts() throws IOException, InterruptedException {
+        refuseBeside("--experts", "--nodes", "--shards", "--magnet", "--keep");
         requireRange("--tokens", tokens, 1 << 20);
         Path model = modelName == null ? null : Models.resolve(modelName);
         return ExpertsDemo.run(
@@ -189,10 +215,19 @@ final class DemoCommand implements Callable<Integer> {
     private static final class Program implements Demo.Tools {
         @Override
         public List<String> command(boolean computes) {
+            boolean byVectors = computes && !computesNatively();
+            return byVectors ? timedCommand() : command(Relaunch.shortLivedFlags(Relaunch.jar()));
+        }
+
+        @Override
+        public List<String> timedCommand() {
+            return command(Relaunch.ownRoleFlags());
+        }
+
+        private static List<String> command(List<String> flags) {
             var command = new ArrayList<String>();
             command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-            boolean byVectors = computes && !computesNatively();
-            command.addAll(byVectors ? Relaunch.ownRoleFlags() : Relaunch.shortLivedFlags(Relaunch.jar()));
+            command.addAll(flags);
             command.addAll(List.of("-Xmx512m", "-Dshoal.relaunched=true"));
             command.add("-cp");
             command.add(absoluteClassPath());

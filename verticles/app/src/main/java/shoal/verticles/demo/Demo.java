@@ -86,6 +86,9 @@ public final class Demo {
         /** Returns the command that starts this program. A process that computes may need C2. */
         List<String> command(boolean computes);
 
+        /** Returns the same with the flags of a long-lived node. A group's cipher is slow without C2. */
+        List<String> timedCommand();
+
         /** Splits the model into shards and a vocabulary file in the directory. */
         void split(Path model, int shards, Path directory) throws IOException;
 

@@ -93,8 +93,27 @@ final class DemoSwarm {
 
     /** @param heard gets the process's events but for "ready" */
     Child start(String name, String role, BiConsumer<Child, JsonNode> heard, String... more) throws IOException {
-        Path home = Files.createDirectories(folder.path().resolve(name));
-        var command = new ArrayList<>(tools.command(role.equals("node")));
+        return start(tools.command(role.equals("node")), name, role, heard, more);
+    }
+
+    /** Starts a node that is as fast as one that a user starts. */
+    Child startTimed(String name, String... more) throws IOException {
+        return start(tools.timedCommand(), name, "node", (_, _) -> {}, more);
+    }
+
+    /** Holds off the end during work that makes files in the folder, which would otherwise stay behind. */
+    synchronized <T> T unlessEnding(Work<T> work) throws IOException {
+        if (ending) {
+            throw new IllegalStateException("the demo was told to end");
+        }
+        return work.run();
+    }
+
+    private synchronized Child start(
+            List<String> program, String name, String role, BiConsumer<Child, JsonNode> heard, String... more)
+            throws IOException {
+        Path home = unlessEnding(() -> Files.createDirectories(folder.path().resolve(name)));
+        var command = new ArrayList<>(program);
         command.add(role);
         command.addAll(List.of(
                 "--config",
@@ -108,20 +127,14 @@ final class DemoSwarm {
                 "--cluster",
                 CLUSTER));
         command.addAll(List.of(more));
-        Child child;
-        synchronized (this) {
-            if (ending) {
-                throw new IllegalStateException("told to end before " + name + " was started");
+        Child child = Child.start(name, command, home, home.resolve("log"), (from, event) -> {
+            if (event.path("event").asString().equals("ready")) {
+                isUp(from, event);
+            } else {
+                heard.accept(from, event);
             }
-            child = Child.start(name, command, home, home.resolve("log"), (from, event) -> {
-                if (event.path("event").asString().equals("ready")) {
-                    isUp(from, event);
-                } else {
-                    heard.accept(from, event);
-                }
-            });
-            children.add(child);
-        }
+        });
+        children.add(child);
         child.process().onExit().thenAccept(_ -> {
             if (!ending && !killed.contains(child)) {
                 fail(new IllegalStateException(

@@ -76,6 +76,16 @@ final class Screen {
         out.flush();
     }
 
+    /** A line that a terminal shows in bold. */
+    void heading(String text) {
+        line(terminal ? "\u001b[1m" + text + "\u001b[0m" : text);
+    }
+
+    /** A remark on a line of its own. */
+    void remark(String text) {
+        line(terminal ? "\u001b[2m  [" + text + "]\u001b[0m" : "  [" + text + "]");
+    }
+
     /** A remark in the middle of text. */
     synchronized void aside(String remark) {
         out.print(terminal ? "\n\u001b[2m  [" + remark + "]\u001b[0m\n" : "\n  [" + remark + "]\n");

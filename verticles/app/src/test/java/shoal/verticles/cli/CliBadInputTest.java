@@ -202,6 +202,8 @@ final class CliBadInputTest {
         generate --frob                                   | 2 | --help
         dance                                             | 2 | 'dance'
         demo --nodes 0                                    | 2 | --nodes is 0, allowed 1..32
+        demo --together --nodes 2                         | 2 | Leave --nodes out
+        demo --together --tokens 1                        | 2 | Ask for 2 --tokens or more
         demo --nodes few                                  | 2 | 'few' is no whole number
         node --log-level loud                             | 2 | --log-level is 'loud', allowed are error, warn
         """, quoteCharacter = '`')

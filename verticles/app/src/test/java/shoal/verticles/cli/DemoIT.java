@@ -142,7 +142,29 @@ final class DemoIT {
         }
     }
 
-    /** Runs a demo whose answer must be identical; checks that its processes were several and are gone. */
+    @Test
+    @Tag("slow")
+    void oneTwoAndFourMachinesGiveTheSameAnswerAndLeaveNothingBehind() throws IOException {
+        Path temporary = Files.createDirectories(directory.resolve("tmp"));
+        program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
+        var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
+        assertEquals(0, demo.awaitExit(), demo::said);
+        JsonNode report = demo.json();
+        assertEquals(
+                LLAMA_CPP_AFTER_ONCE,
+                elements(report.path("tokens")).stream().map(JsonNode::asInt).toList());
+        assertEquals(
+                List.of(0, 2, 4),
+                elements(report.path("rounds")).stream()
+                        .map(round -> round.path("shares").size())
+                        .toList());
+        try (var left = Files.list(temporary)) {
+            assertEquals(
+                    List.of(),
+                    left.filter(path -> path.toString().contains("shoal-demo-")).toList());
+        }
+    }
+
     @Test
     @Tag("slow")
     void expertsComeFromEveryKindOfHolderAndOneIsKilled() {
@@ -156,6 +178,7 @@ final class DemoIT {
         }
     }
 
+    /** Runs a demo whose answer must be identical; checks that its processes were several and are gone. */
     private JsonNode demo(String... options) {
         var arguments = new ArrayList<String>(List.of("demo", "--json"));
         arguments.addAll(List.of(options));
