@@ -174,6 +174,12 @@ public final class ServingCommand extends BenchCommand {
             int threads,
             String kernels,
             @Nullable Path logs) {
+        /** Keeps the logs in a folder of this name, apart from those of other swarms. */
+        Settings loggedAs(String name) {
+            Path folder = logs == null ? null : logs.resolve(name);
+            return new Settings(model, tokens, prompt, rounds, kills, streams, spares, seed, threads, kernels, folder);
+        }
+
         Settings withThreads(int count) {
             return new Settings(model, tokens, prompt, rounds, kills, streams, spares, seed, count, kernels, logs);
         }

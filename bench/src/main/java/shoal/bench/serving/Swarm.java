@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -40,7 +41,11 @@ final class Swarm implements AutoCloseable {
     private final String cluster = "bench-" + ProcessHandle.current().pid() + "-" + SWARMS.incrementAndGet();
 
     private final Map<String, Member> nodes = new LinkedHashMap<>();
-    private final List<Member> all = new ArrayList<>();
+    private final List<Member> all = new CopyOnWriteArrayList<>();
+
+    /** The stores hold gigabytes, which must not stay after Ctrl-C. */
+    private final Thread atExit = Thread.ofPlatform().unstarted(this::end);
+
     private final Shape shape;
     private final int threads;
     private final String kernels;
@@ -173,6 +178,7 @@ final class Swarm implements AutoCloseable {
         this.threads = settings.threads();
         this.kernels = settings.kernels();
         this.logs = settings.logs();
+        Runtime.getRuntime().addShutdownHook(atExit);
         try {
             Path seeds = Files.createDirectories(directory.resolve("seeds"));
             if (shape.split()) {
@@ -212,7 +218,7 @@ final class Swarm implements AutoCloseable {
                 settings,
                 new Shape(1, 1, true, false),
                 null,
-                List.of("coordinator.groups=always", "coordinator.warmUpSeconds=0"));
+                List.of("coordinator.groups=" + (nodes > 1 ? "always" : "never"), "coordinator.warmUpSeconds=0"));
         try {
             swarm.addNodes(Collections.nCopies(nodes - 1, 0));
             return swarm;
@@ -314,9 +320,19 @@ final class Swarm implements AutoCloseable {
 
     @Override
     public void close() {
+        end();
+        try {
+            Runtime.getRuntime().removeShutdownHook(atExit);
+        } catch (IllegalStateException shuttingDown) {
+            // The hook runs already, and finds nothing left.
+        }
+    }
+
+    private synchronized void end() {
         all.forEach(member -> member.process.destroyForcibly());
         all.forEach(member -> member.process.onExit().join());
         all.forEach(this::keepLog);
+        all.clear();
         try (Stream<Path> files = Files.walk(directory)) {
             files.sorted(Comparator.reverseOrder())
                     .forEach(file -> file.toFile().delete());

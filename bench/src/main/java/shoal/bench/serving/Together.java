@@ -92,9 +92,9 @@ final class Together {
         int threads = settings.threads();
         progress.accept("starting two single nodes, and a group of two …");
         try (Dllama other = peer == null ? null : prepare(peer);
-                var narrow = Swarm.unsplit(settings, 1);
-                var wide = Swarm.unsplit(settings.withThreads(2 * threads), 1);
-                var group = Swarm.unsplit(settings, 2);
+                var narrow = Swarm.unsplit(settings.loggedAs(model + "-narrow"), 1);
+                var wide = Swarm.unsplit(settings.withThreads(2 * threads).loggedAs(model + "-wide"), 1);
+                var group = Swarm.unsplit(settings.loggedAs(model + "-group"), 2);
                 var toNarrow = new Client(narrow.api());
                 var toWide = new Client(wide.api());
                 var toGroup = new Client(group.api())) {
