@@ -30,7 +30,7 @@ public final class ServingCommand extends BenchCommand {
     /** Together takes many short turns, and the other parts a few long ones. */
     private static final int TOGETHER_TOKENS = 24;
 
-    private static final int TOGETHER_ROUNDS = 11;
+    private static final int TOGETHER_ROUNDS = 9;
     private static final int TOKENS = 96;
     private static final int ROUNDS = 3;
 

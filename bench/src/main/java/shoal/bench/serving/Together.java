@@ -40,7 +40,12 @@ final class Together {
     private static final int END_ID = 256;
 
     private static final int WARM_UP_PROMPT = 128;
-    private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(20);
+
+    /** A single node warms up for at most so many seconds for each round. */
+    private static final int NODE_WARM_UP = 1;
+
+    /** A group has more code to compile, in two processes. */
+    private static final int GROUP_WARM_UP = 3;
 
     /** Warm compilers take less than this share of a core. */
     private static final double COMPILING = 0.04;
@@ -131,7 +136,7 @@ final class Together {
         awaitGroup(group.client());
         settle(sides);
         for (Side side : sides) {
-            warmUp(side, side != narrow);
+            warmUp(side, side != narrow, (long) settings.rounds() * (side == group ? GROUP_WARM_UP : NODE_WARM_UP));
         }
         compareProbabilities(sides);
 
@@ -208,7 +213,7 @@ final class Together {
                 .orElse(0L);
     }
 
-    private void warmUp(Side side, boolean prompts) throws IOException, InterruptedException {
+    private void warmUp(Side side, boolean prompts, long mostSeconds) throws IOException, InterruptedException {
         long begun = System.nanoTime();
         double compiling;
         do {
@@ -219,7 +224,7 @@ final class Together {
             }
             side.client().ask(nextPrompt(), 2 * settings.tokens());
             compiling = (side.swarm().compilingSeconds() - before) * 1e9 / (System.nanoTime() - round);
-        } while (compiling > COMPILING && System.nanoTime() - begun < WARM_UP_NANOS);
+        } while (compiling > COMPILING && System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(mostSeconds));
         progress.accept(String.format(
                 Locale.ROOT,
                 "%s is warm after %.0f s; compilers take %.2f of a core",
@@ -262,7 +267,8 @@ final class Together {
                 return rate;
             });
         }
-        if (rival != null) {
+        // The rival's prompt takes longer than all other turns together.
+        if (rival != null && (answers || round == 0)) {
             turns.add(() -> {
                 rivalRates.add(askRival(answers));
                 return rivalRates.getLast();

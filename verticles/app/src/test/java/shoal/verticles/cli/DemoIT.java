@@ -148,6 +148,8 @@ final class DemoIT {
         Path temporary = Files.createDirectories(directory.resolve("tmp"));
         program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
         var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
+        // Each wait has a limit of its own, which the whole demo can exceed on a busy machine.
+        List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLine);
         assertEquals(0, demo.awaitExit(), demo::said);
         JsonNode report = demo.json();
         assertEquals(
