@@ -149,7 +149,7 @@ final class DemoIT {
         program.environment("JAVA_TOOL_OPTIONS", "-Djava.io.tmpdir=" + temporary);
         var demo = program.start("demo", "demo", "--together", "--json", "--prompt", "Once", "--tokens", "11");
         // Each wait has a limit of its own, which the whole demo can exceed on a busy machine.
-        List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLine);
+        List.of("machine-1 ", "machine-2 ", "machine-4 ").forEach(demo::awaitLog);
         assertEquals(0, demo.awaitExit(), demo::said);
         JsonNode report = demo.json();
         assertEquals(
