@@ -3,13 +3,16 @@ package shoal.verticles.demo;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -72,6 +75,22 @@ final class Child {
 
     boolean isAlive() {
         return process.isAlive();
+    }
+
+    /** The processor time that its JIT compilers have taken; empty where the system does not tell, as all but Linux. */
+    OptionalLong compilingNanos() {
+        try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid() + "/task"))) {
+            long nanos = 0;
+            for (Path thread : threads.toList()) {
+                if (Files.readString(thread.resolve("comm")).contains(" Compiler")) {
+                    nanos += Long.parseLong(
+                            Files.readString(thread.resolve("schedstat")).split(" ", 2)[0]);
+                }
+            }
+            return nanos == 0 ? OptionalLong.empty() : OptionalLong.of(nanos);
+        } catch (IOException | UncheckedIOException untoldOrEnded) {
+            return OptionalLong.empty();
+        }
     }
 
     /** The last line that the process logged: where it failed, its reason. */

@@ -26,8 +26,13 @@ public final class TogetherDemo {
     /** This gives 203 million weights. */
     private static final int COPIES = 64;
 
-    /** The JIT compilers of a new machine need about so long. */
-    private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(6);
+    private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(20);
+
+    /** With a core to spare, compilers take none from the machines and are soon done. With too few cores, more time would not help. */
+    private static final long SHORT_WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(6);
+
+    /** The compilers are done when they take less than a tenth of a core for so long. */
+    private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final int WARM_UP_TOKENS = 32;
 
@@ -153,14 +158,7 @@ public final class TogetherDemo {
 
     private TogetherSummary.Round answer(GenerateClient client, Endpoint coordinator, GroupWatch group)
             throws IOException {
-        screen.panel(List.of("warming up …"));
-        for (long begun = System.nanoTime(); System.nanoTime() - begun < WARM_UP_NANOS; ) {
-            double rate = ask(client, coordinator, Math.min(WARM_UP_TOKENS, options.tokens()), _ -> {})
-                    .tokensPerSecond();
-            screen.panel(List.of(String.format(Locale.ROOT, "warming up … %.1f tokens/s", rate)));
-        }
-        screen.panel(List.of());
-
+        warmUp(client, coordinator);
         GroupWatch.Group before = group.look();
         long begun = System.nanoTime();
         screen.text(options.prompt().shown());
@@ -193,6 +191,32 @@ public final class TogetherDemo {
                 answers.stream().allMatch(each -> each.tokens().equals(shown.tokens())),
                 machines.size() - 1 - after.helpersSince(before),
                 after.members().stream().map(GroupWatch.Member::share).toList());
+    }
+
+    /** Generates until the machines' JIT compilers are mostly done. A group waits for each member that loses its core to one. */
+    private void warmUp(GenerateClient client, Endpoint coordinator) {
+        screen.panel(List.of("warming up …"));
+        long until = System.nanoTime() + (machines.size() * threads == cores ? WARM_UP_NANOS : SHORT_WARM_UP_NANOS);
+        boolean calm = false;
+        while (!calm && System.nanoTime() - until < 0) {
+            double before = compilingNanos();
+            long begun = System.nanoTime();
+            do {
+                double rate = ask(client, coordinator, Math.min(WARM_UP_TOKENS, options.tokens()), _ -> {})
+                        .tokensPerSecond();
+                screen.panel(List.of(String.format(Locale.ROOT, "warming up … %.1f tokens/s", rate)));
+            } while (System.nanoTime() - begun < CALM_NANOS);
+            calm = compilingNanos() - before < (System.nanoTime() - begun) / 10.0;
+        }
+        screen.panel(List.of());
+    }
+
+    /** Is NaN where the system does not tell. */
+    private double compilingNanos() {
+        return machines.stream()
+                .map(Child::compilingNanos)
+                .mapToDouble(nanos -> nanos.isPresent() ? nanos.getAsLong() : Double.NaN)
+                .sum();
     }
 
     private static String describe(GroupWatch.Group group) {
