@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -163,7 +164,7 @@ public final class Dllama implements AutoCloseable {
             worker.waitFor(1, TimeUnit.SECONDS);
             return;
         }
-        String listening = ":%04X 00000000:0000 0A".formatted(port);
+        String listening = String.format(Locale.ROOT, ":%04X 00000000:0000 0A", port);
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS);
         while (!Files.readString(sockets).contains(listening)) {
             if (worker.waitFor(10, TimeUnit.MILLISECONDS) || System.nanoTime() - until > 0) {
