@@ -23,8 +23,8 @@ public final class TogetherDemo {
     private static final List<Integer> MACHINES = List.of(1, 2, 4);
     private static final long READY_SECONDS = 600;
 
-    /** This gives 203 million weights. */
-    private static final int COPIES = 64;
+    /** This gives 455 million weights, beside which the way of a token to the coordinator and back hardly counts. */
+    private static final int COPIES = 144;
 
     private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(20);
 
