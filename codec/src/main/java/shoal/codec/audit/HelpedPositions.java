@@ -8,12 +8,12 @@ import shoal.codec.base.NodeId;
 
 /** The positions of one sequence that other nodes had a share of. A position stays marked when it is computed again. */
 public final class HelpedPositions {
-    private record Helper(NodeId node, boolean exact) {}
+    private record Member(NodeId node, boolean exact) {}
 
-    private final Map<Helper, BitSet> positions = new LinkedHashMap<>();
+    private final Map<Member, BitSet> positions = new LinkedHashMap<>();
 
     public void add(NodeId node, boolean exact, int first, int count) {
-        positions.computeIfAbsent(new Helper(node, exact), _ -> new BitSet()).set(first, first + count);
+        positions.computeIfAbsent(new Member(node, exact), _ -> new BitSet()).set(first, first + count);
     }
 
     /** Those of a sequence that shares so many positions with this one. */

@@ -145,7 +145,7 @@ final class SwarmPages {
                     .put("trouble", stage.trouble());
         }
         ArrayNode helpers = json.putArray("helpers");
-        for (Local.ProvenHelper helper : proof.helpers()) {
+        for (Local.ProvenHelp helper : proof.helpers()) {
             ObjectNode entry = helpers.addObject()
                     .put("node", helper.member().node().toHex())
                     .put("leader", helper.leader().toHex())

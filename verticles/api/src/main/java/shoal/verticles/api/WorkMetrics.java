@@ -132,11 +132,12 @@ final class WorkMetrics {
         for (Local.ModelWork model : work.models()) {
             for (Local.StageWork stage : model.stages()) {
                 groups.put(
-                        "model=\"%s\",layers=\"%s\",leader=\"%s\""
-                                .formatted(
-                                        escaped(model.model()),
-                                        stage.layers(),
-                                        stage.node().toHex()),
+                        String.format(
+                                Locale.ROOT,
+                                "model=\"%s\",layers=\"%s\",leader=\"%s\"",
+                                escaped(model.model()),
+                                stage.layers(),
+                                stage.node().toHex()),
                         work.groups().stream()
                                 .filter(group -> group.layers().equals(stage.layers()))
                                 .findFirst()

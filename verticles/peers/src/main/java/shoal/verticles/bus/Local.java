@@ -762,7 +762,7 @@ public sealed interface Local {
             List<String> bootstrap,
             List<ProvenFile> files,
             List<ProvenStage> stages,
-            List<ProvenHelper> helpers,
+            List<ProvenHelp> helpers,
             List<Integer> promptTokens,
             List<Integer> tokens,
             String trouble)
@@ -778,7 +778,7 @@ public sealed interface Local {
      *
      * @param member as it was afterwards
      */
-    record ProvenHelper(LayerRange layers, NodeId leader, GroupMember member, Rise byLeader, Rise byHelper) {
+    record ProvenHelp(LayerRange layers, NodeId leader, GroupMember member, Rise byLeader, Rise byHelper) {
         public record Rise(long least, long most) {}
     }
 

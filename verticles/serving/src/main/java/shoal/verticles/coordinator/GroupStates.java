@@ -82,8 +82,8 @@ final class GroupStates {
      *
      * @param rounds two before it and two after it; a group that is not in all of them is left out
      */
-    static List<Local.ProvenHelper> during(List<List<Groups.Formed>> rounds, Pipeline through) {
-        var helpers = new ArrayList<Local.ProvenHelper>();
+    static List<Local.ProvenHelp> during(List<List<Groups.Formed>> rounds, Pipeline through) {
+        var helpers = new ArrayList<Local.ProvenHelp>();
         for (Groups.Formed last : rounds.getLast()) {
             List<Local.GroupState> states = rounds.stream()
                     .flatMap(round ->
@@ -102,7 +102,7 @@ final class GroupStates {
                 List<Local.GroupMember> seen = states.stream()
                         .map(state -> state.members().get(helper))
                         .toList();
-                helpers.add(new Local.ProvenHelper(
+                helpers.add(new Local.ProvenHelp(
                         last.group().layers(),
                         last.group().leader(),
                         seen.getLast(),
@@ -113,8 +113,8 @@ final class GroupStates {
         return helpers;
     }
 
-    private static Local.ProvenHelper.Rise rise(List<Local.GroupMember> seen, ToLongFunction<Local.GroupMember> count) {
+    private static Local.ProvenHelp.Rise rise(List<Local.GroupMember> seen, ToLongFunction<Local.GroupMember> count) {
         long[] counts = seen.stream().mapToLong(count).toArray();
-        return new Local.ProvenHelper.Rise(counts[2] - counts[1], counts[3] - counts[0]);
+        return new Local.ProvenHelp.Rise(counts[2] - counts[1], counts[3] - counts[0]);
     }
 }

@@ -124,7 +124,7 @@ final class Proving {
             Done done,
             Map<NodeId, Result.Receipts> receipts,
             Map<NodeId, Result.Capabilities> capabilities,
-            List<Local.ProvenHelper> helpers) {
+            List<Local.ProvenHelp> helpers) {
         var files = new ArrayList<Local.ProvenFile>();
         for (Pipeline.Hop hop : through.hops()) {
             ModelManifest.Shard shard = hop.shard();

@@ -58,7 +58,7 @@ final class Leading implements Membership {
     private final Map<Integer, String> troubles = new TreeMap<>();
 
     /** The helpers as they answered their last invitation, by rank. */
-    private final Map<Integer, StageHelpers.Helper> accepted = new TreeMap<>();
+    private final Map<Integer, StageHelpers.Member> accepted = new TreeMap<>();
 
     /** When each helper last failed an invitation, by rank. */
     private final Map<Integer, Long> failedNanos = new TreeMap<>();
@@ -156,7 +156,7 @@ final class Leading implements Membership {
                         ports[rank - 1] = listening.port();
                         accepted.put(
                                 rank,
-                                new StageHelpers.Helper(
+                                new StageHelpers.Member(
                                         group.members().get(rank).id(), listening.exact()));
                     })
                     .onFailure(failure -> troubled(rank, String.valueOf(failure.getMessage()))));

@@ -173,7 +173,7 @@ final class StageWitness {
 
     /** The micro-batch has been computed, perhaps with helpers. */
     void computed(BatchHead head) {
-        List<StageHelpers.Helper> helpers = stage.helpers().take();
+        List<StageHelpers.Member> helpers = stage.helpers().take();
         if (!on || helpers.isEmpty()) {
             return;
         }
