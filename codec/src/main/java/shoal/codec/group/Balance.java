@@ -22,13 +22,15 @@ public final class Balance {
     /** The group counts as clearly faster from this ratio on. */
     private static final double CLEARLY = 1.1;
 
+    private static final double LEAST_COLD_GAIN = 0.4;
+
     /** Single times are noisy, so the median of this many stands for the leader alone. */
     private static final int ALONE_SAMPLES = 3;
 
     /**
      * @param step how far one batch moves the shares, 0..1
      * @param window how many batches decide whether the group pays
-     * @param warmUp how many first batches are not judged, since the JIT compiler still works on them
+     * @param warmUp how many first batches are not judged, since their code is still interpreted
      * @param probes how many first batches the leader may compute alone, to learn its own speed
      */
     public record Tempo(double step, int window, int warmUp, int probes) {
@@ -116,7 +118,8 @@ public final class Balance {
         sinceAlone = 0;
     }
 
-    public void together(Sample sample, long nowNanos) {
+    /** @param cold whether the members' JIT compilers may still be at work; only a great loss rests a helper then */
+    public void together(Sample sample, boolean cold, long nowNanos) {
         if (seen++ > 0) {
             equalise(sample, nowNanos);
         }
@@ -129,7 +132,7 @@ public final class Balance {
                 : Math.min(sample.aloneNanos(), median(aloneCosts) * sample.size());
         keep(recent, new Judged(Math.max(1, sample.nanos()), alone), tempo.window());
         if (recent.size() == tempo.window() && !forced) {
-            judge(sample.division(), nowNanos);
+            judge(sample.division(), cold ? LEAST_COLD_GAIN : 1, nowNanos);
         }
     }
 
@@ -154,7 +157,7 @@ public final class Balance {
         }
     }
 
-    private void judge(Division division, long nowNanos) {
+    private void judge(Division division, double leastGain, long nowNanos) {
         double gain = gain();
         int weakest = 0;
         for (int rank = 1; rank < deal.members(); rank++) {
@@ -163,12 +166,12 @@ public final class Balance {
                 nextRest[rank] = gain >= CLEARLY && keptPart(rank) > 0.75 ? FIRST_REST_NANOS : nextRest[rank];
             }
         }
-        if (gain < 1 && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
+        if (gain < leastGain && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
             // The leader may have been timed at a shorter context, or while its machine was quieter.
             aloneCosts.clear();
             recent.clear();
             probes = 2 * ALONE_SAMPLES;
-        } else if (gain < 1) {
+        } else if (gain < leastGain) {
             rest(weakest, nowNanos);
         }
     }

@@ -28,6 +28,7 @@ class BalanceTest {
     /** Members that share cores slow each other down. */
     private int crowding = 1;
 
+    private boolean cold;
     private long now;
 
     /** Returns the mean time of the tokens in milliseconds. */
@@ -51,7 +52,7 @@ class BalanceTest {
             long took =
                     Collections.max(own) + exchangeNanos + (noise.nextInt(100) < stallsInHundred ? 1000 * MILLI : 0);
             now += took;
-            balance.together(new Balance.Sample(division, own, took, crowding * wholeNanos[0], 1), now);
+            balance.together(new Balance.Sample(division, own, took, crowding * wholeNanos[0], 1), cold, now);
         }
         return (double) (now - begun) / tokens / MILLI;
     }
@@ -114,6 +115,14 @@ class BalanceTest {
             }
         }
         assertEquals(3, balance.gain(), 2);
+    }
+
+    @Test
+    void aColdGroupGetsTimeToWarmUp() {
+        cold = true;
+        exchangeNanos = 400 * MILLI;
+        generate(10);
+        assertEquals(503, generate(200), 5);
     }
 
     @Test

@@ -34,10 +34,16 @@ public final class GroupLeader implements AutoCloseable {
     /** From so many tokens on, a batch's time grows with them. */
     private static final int LEAST_COMPARED = 32;
 
+    /** C2 compiles a method after some 15,000 calls, and its callers later. */
+    private static final int WARM_EXCHANGES = 30_000;
+
+    private static final long LONGEST_WARM_UP_NANOS = 15_000_000_000L;
+
     private final HostStage stage;
     private final Deal deal;
     private final List<Step> steps;
     private final Hash256 schedule;
+    private final int exchanges;
     private final List<OwnPart> parts;
     private final Balance decoding;
     private final Balance prefill;
@@ -49,6 +55,11 @@ public final class GroupLeader implements AutoCloseable {
     private volatile Division latest;
     private volatile double gain;
 
+    /** Only the computing thread writes these two. */
+    private volatile long batchesTogether;
+
+    private volatile long ledNanos;
+
     /** The helpers of one mesh, by rank. */
     private record Team(
             Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<Division> begins, Consumer<MeshException> lost) {}
@@ -59,6 +70,7 @@ public final class GroupLeader implements AutoCloseable {
         HostInterpreter own = stage.interpreter();
         steps = GroupSchedule.of(own.program);
         schedule = GroupSchedule.fingerprint(steps);
+        exchanges = (int) steps.stream().filter(Step.Exchange.class::isInstance).count();
         parts = List.of(
                 new OwnPart(own, 0, null),
                 new OwnPart(
@@ -117,6 +129,16 @@ public final class GroupLeader implements AutoCloseable {
         return leader != null && leader.team != null;
     }
 
+    /** Whether throw-away tokens would help a stage's group: its members' JIT compilers have not seen enough exchanges yet. */
+    public static boolean needsWarmUp(CompiledStage stage) {
+        GroupLeader leader = stage instanceof HostStage host ? host.leader() : null;
+        return leader != null && leader.team != null && leader.isCold();
+    }
+
+    private boolean isCold() {
+        return batchesTogether * exchanges < WARM_EXCHANGES && ledNanos < LONGEST_WARM_UP_NANOS;
+    }
+
     /** As {@link GroupSchedule#fingerprint}. */
     public Hash256 schedule() {
         return schedule;
@@ -164,7 +186,7 @@ public final class GroupLeader implements AutoCloseable {
                 IntStream.range(0, deal.members()).mapToObj(tokens::get).toList(),
                 tokenTimes.median(),
                 exchangeTimes.median(),
-                (int) steps.stream().filter(Step.Exchange.class::isInstance).count(),
+                exchanges,
                 (int) Math.round(100 * gain));
     }
 
@@ -192,11 +214,13 @@ public final class GroupLeader implements AutoCloseable {
             helpers.begins().accept(division);
             Balance.Sample sample = runTogether(helpers, division, batch, begun, size);
             if (sample != null) {
-                balance.together(sample, System.nanoTime());
+                batchesTogether = batchesTogether + 1;
+                balance.together(sample, isCold(), System.nanoTime());
                 gain = decoding.gain();
             }
         }
         tokens.addAndGet(0, count);
+        ledNanos = ledNanos + System.nanoTime() - begun;
     }
 
     /** Brings the helpers' caches up to date, and starts the batch on those that are ready. Returns its division. */

@@ -7,7 +7,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Has the open stages measured for some milliseconds now and then, while nothing else computes: every two seconds at first, then less
- * often, and after the first few never more than a hundredth of the time. In between, weights that were fetched settle in large pages. One event loop.
+ * often, and after the first few never more than a hundredth of the time. In between, weights that were fetched settle in large pages, and new groups warm up. One event loop.
  */
 final class IdleSlices {
     private static final Logger LOG = LoggerFactory.getLogger(IdleSlices.class);
@@ -78,6 +78,8 @@ final class IdleSlices {
             });
         } else if (host.isUnsettled(now)) {
             idle(host::settle);
+        } else if (host.withColdGroup() != null) {
+            idle(host::warmGroup).onSuccess(_ -> look());
         }
     }
 

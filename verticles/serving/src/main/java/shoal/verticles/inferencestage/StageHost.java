@@ -554,6 +554,23 @@ public final class StageHost implements AutoCloseable {
         }
     }
 
+    /** A stage whose new group is still slow for want of compiled code, or null. */
+    @Nullable Stage withColdGroup() {
+        return open.stream()
+                .map(Open::stage)
+                .filter(stage -> GroupLeader.needsWarmUp(stage.compiled()))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Runs a few throw-away tokens through that stage; on the computing thread. */
+    void warmGroup() {
+        Stage cold = withColdGroup();
+        if (cold != null) {
+            StageSpeed.tokenNanos(cold);
+        }
+    }
+
     /** Whether {@link #settle} would do something now. */
     boolean isUnsettled(long nowNanos) {
         return kernels.keepsSumOrder() // else it is not this memory that they read
