@@ -22,8 +22,6 @@ public final class Balance {
     /** The group counts as clearly faster from this ratio on. */
     private static final double CLEARLY = 1.1;
 
-    private static final double LEAST_COLD_GAIN = 0.4;
-
     /** Single times are noisy, so the median of this many stands for the leader alone. */
     private static final int ALONE_SAMPLES = 3;
 
@@ -118,7 +116,7 @@ public final class Balance {
         sinceAlone = 0;
     }
 
-    /** @param cold whether the members' JIT compilers may still be at work; only a great loss rests a helper then */
+    /** @param cold whether the members' JIT compilers may still be at work; the group is not judged then */
     public void together(Sample sample, boolean cold, long nowNanos) {
         if (seen++ > 0) {
             equalise(sample, nowNanos);
@@ -131,8 +129,8 @@ public final class Balance {
                 ? sample.aloneNanos()
                 : Math.min(sample.aloneNanos(), median(aloneCosts) * sample.size());
         keep(recent, new Judged(Math.max(1, sample.nanos()), alone), tempo.window());
-        if (recent.size() == tempo.window() && !forced) {
-            judge(sample.division(), cold ? LEAST_COLD_GAIN : 1, nowNanos);
+        if (recent.size() == tempo.window() && !forced && !cold) {
+            judge(sample.division(), nowNanos);
         }
     }
 
@@ -157,7 +155,7 @@ public final class Balance {
         }
     }
 
-    private void judge(Division division, double leastGain, long nowNanos) {
+    private void judge(Division division, long nowNanos) {
         double gain = gain();
         int weakest = 0;
         for (int rank = 1; rank < deal.members(); rank++) {
@@ -166,12 +164,12 @@ public final class Balance {
                 nextRest[rank] = gain >= CLEARLY && keptPart(rank) > 0.75 ? FIRST_REST_NANOS : nextRest[rank];
             }
         }
-        if (gain < leastGain && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
+        if (gain < 1 && sinceAlone > tempo.window() && !aloneCosts.isEmpty()) {
             // The leader may have been timed at a shorter context, or while its machine was quieter.
             aloneCosts.clear();
             recent.clear();
             probes = 2 * ALONE_SAMPLES;
-        } else if (gain < leastGain) {
+        } else if (gain < 1) {
             rest(weakest, nowNanos);
         }
     }

@@ -37,7 +37,7 @@ public final class GroupLeader implements AutoCloseable {
     /** C2 compiles a method after some 15,000 calls, and its callers later. */
     private static final int WARM_EXCHANGES = 30_000;
 
-    private static final long LONGEST_WARM_UP_NANOS = 15_000_000_000L;
+    private static final long LONGEST_WARM_UP_NANOS = 20_000_000_000L;
 
     private final HostStage stage;
     private final Deal deal;
