@@ -101,13 +101,13 @@ final class HostInterpreter {
             if (!lookahead.isEmpty()) {
                 lookahead.before(ops.get(i), rows);
             }
-            i += execute(ops.subList(i, ops.size()), rows, batch, tokens);
+            i += execute(ops, i, rows, batch, tokens);
         }
     }
 
-    /** Runs the first of some operations, with products of the same rows that follow it; returns how many that were. */
-    private int execute(List<Op> ops, int rows, StageBatch batch, BatchRows tokens) {
-        switch (ops.getFirst()) {
+    /** Runs the operation at an index, with products of the same rows that follow it; returns how many that were. */
+    private int execute(List<Op> ops, int at, int rows, StageBatch batch, BatchRows tokens) {
+        switch (ops.get(at)) {
             case Op.Embed(PreparedWeights table, Slot out) ->
                 embed((HostWeights) table, present(batch.tokenIds()), out, rows);
             case Op.RmsNorm(Slot in, float[] weight, float epsilon, Slot out) ->
@@ -118,7 +118,7 @@ final class HostInterpreter {
             }
             case Op.LayerNorm norm -> layerNorm(norm, rows);
             case Op.MatMul first -> {
-                return multiply(first.in(), ops, rows);
+                return multiply(first.in(), ops, at, rows);
             }
             case Op.Rope rope ->
                 ropes.rotate(
@@ -215,11 +215,12 @@ final class HostInterpreter {
         });
     }
 
-    /** All products of that slot that the operations begin with, together; returns how many. */
-    private int multiply(Slot in, List<Op> ops, int rows) {
+    /** All products of that slot that follow each other from an index on, together; returns how many. */
+    private int multiply(Slot in, List<Op> ops, int at, int rows) {
         List<MatrixProducts.Product> together = new ArrayList<>();
-        for (Op op : ops) {
-            if (!(op instanceof Op.MatMul(PreparedWeights weights, float @Nullable [] bias, Slot from, Slot out))
+        for (int i = at; i < ops.size(); i++) {
+            if (!(ops.get(i)
+                            instanceof Op.MatMul(PreparedWeights weights, float @Nullable [] bias, Slot from, Slot out))
                     || !from.equals(in)) {
                 break;
             }
