@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.make.FileType;
@@ -43,6 +44,7 @@ class DllamaTest {
 
     /** The program refuses a file with a byte too many or too few. */
     @Test
+    @Tag("slow")
     void theProgramItselfRunsTheFiles() throws Exception {
         String binaries = System.getenv("SHOAL_DLLAMA");
         assumeTrue(
