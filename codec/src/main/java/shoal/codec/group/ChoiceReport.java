@@ -125,7 +125,7 @@ public record ChoiceReport(
                                 .toList());
                 GroupMessage.Standing standing = running.get(work.layers());
                 if (standing != null) {
-                    group.put("running", measured(standing));
+                    group.put("running", measured(standing, crew));
                 }
                 groups.add(group);
             }
@@ -150,10 +150,18 @@ public record ChoiceReport(
         return member;
     }
 
-    private static Map<String, Object> measured(GroupMessage.Standing leader) {
+    private static Map<String, Object> measured(GroupMessage.Standing leader, Crew crew) {
         var measured = new LinkedHashMap<String, Object>();
-        measured.put("trouble", leader.trouble());
         GroupFigures figures = leader.figures();
+        measured.put(
+                "trouble",
+                figures == null
+                        ? leader.trouble()
+                        : IntStream.range(1, crew.members().size())
+                                .filter(rank -> !leader.troubleWith(rank).isEmpty())
+                                .mapToObj(
+                                        rank -> crew.members().get(rank).toShortHex() + ": " + leader.troubleWith(rank))
+                                .collect(Collectors.joining("; ")));
         if (figures != null && figures.tokenNanos() > 0) {
             measured.put("ms", millis(figures.tokenNanos()));
             measured.put("median_exchange_ms", millis(figures.exchangeNanos()));

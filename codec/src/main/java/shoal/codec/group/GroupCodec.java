@@ -84,6 +84,7 @@ public final class GroupCodec {
                     .putVarint(figures.exchangeNanos())
                     .putVarint(figures.exchanges())
                     .putVarint(figures.gainPercent());
+            putList(out, standing.unlinked(), out::putText);
         }
     }
 
@@ -177,10 +178,16 @@ public final class GroupCodec {
     }
 
     private static GroupMessage.Standing standing(ByteCursor in) {
-        return new GroupMessage.Standing(
-                in.readText("trouble", GroupMessage.MAX_TEXT_BYTES),
-                large(in, "tokens"),
-                flag(in, "has figures") ? figures(in) : null);
+        String trouble = trouble(in);
+        long tokens = large(in, "tokens");
+        return flag(in, "has figures")
+                ? new GroupMessage.Standing(
+                        trouble, tokens, figures(in), list(in, "helpers", Deal.MAX_HELPERS, () -> trouble(in)))
+                : new GroupMessage.Standing(trouble, tokens);
+    }
+
+    private static String trouble(ByteCursor in) {
+        return in.readText("trouble", GroupMessage.MAX_TEXT_BYTES);
     }
 
     private static GroupFigures figures(ByteCursor in) {

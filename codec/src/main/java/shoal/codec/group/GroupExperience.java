@@ -78,8 +78,7 @@ public final class GroupExperience {
         for (int rank = 1; rank < group.members().size(); rank++) {
             NodeId helper = group.members().get(rank).id();
             GroupMessage.Standing own = standings.get(helper);
-            // A leader's trouble names each helper that is not linked.
-            boolean linked = leader.figures() != null && !leader.trouble().contains(helper.toShortHex() + ":");
+            boolean linked = leader.troubleWith(rank).isEmpty();
             boolean fetching = !linked && own != null && !own.trouble().isEmpty();
             if (linked) {
                 onceLinked.add(Set.of(group.leader(), helper));

@@ -6,7 +6,6 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.NodeId;
 
 /** The questions and answers that set up groups. They travel over QUIC, one question a stream. */
 public sealed interface GroupMessage {
@@ -40,26 +39,32 @@ public sealed interface GroupMessage {
     /**
      * One member's view of a group.
      *
-     * @param trouble why this member, or for a leader one of its helpers, does not take part; empty if all is well
+     * @param trouble why this member does not take part; empty if it can
      * @param tokens that this member has computed its part of, by its own count
-     * @param figures null from a helper
+     * @param figures null from a helper, and from a leader with trouble
+     * @param unlinked comes with the figures: why each helper is not linked, in the order of the deal; empty for a linked one
      */
-    record Standing(String trouble, long tokens, @Nullable GroupFigures figures) {
+    record Standing(String trouble, long tokens, @Nullable GroupFigures figures, List<String> unlinked) {
         /** A helper's trouble until it holds its rows. */
         public static final String FETCHING = "it still fetches its rows";
 
         public Standing {
+            unlinked = List.copyOf(unlinked);
             Bounds.requireText("trouble", trouble, MAX_TEXT_BYTES);
+            unlinked.forEach(why -> Bounds.requireText("trouble", why, MAX_TEXT_BYTES));
         }
 
-        /** Reads a leader's trouble, which is {@code ID: why; ID: why} for the helpers that are not linked. Is empty for a linked one. */
-        public String troubleWith(NodeId helper) {
-            if (figures == null) {
-                return trouble.isEmpty() ? "the leader has no figures" : "at the leader, " + trouble;
+        /** A member that has no figures. */
+        public Standing(String trouble, long tokens) {
+            this(trouble, tokens, null, List.of());
+        }
+
+        /** Why this leader has not linked a helper; empty if it has. */
+        public String troubleWith(int rank) {
+            if (rank <= unlinked.size()) {
+                return unlinked.get(rank - 1);
             }
-            String label = helper.toShortHex() + ": ";
-            int at = trouble.indexOf(label);
-            return at < 0 ? "" : trouble.substring(at + label.length()).split("; (?=\\p{XDigit}+: )", 2)[0];
+            return trouble.isEmpty() ? "the leader does not report it" : "at the leader, " + trouble;
         }
     }
 

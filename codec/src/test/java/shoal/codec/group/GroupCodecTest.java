@@ -36,7 +36,9 @@ class GroupCodecTest {
                         false,
                         true,
                         8,
-                        List.of(new GroupMessage.Standing("", 7, figures), new GroupMessage.Standing("why", 0, null))),
+                        List.of(
+                                new GroupMessage.Standing("", 7, figures, List.of("timeout")),
+                                new GroupMessage.Standing("why", 0))),
                 new GroupMessage.Invite(hash(0), LAYERS, Deal.even(3), 2, 131_072, "f16", hash(1), hash(2)),
                 new GroupMessage.Listening(40_000, true),
                 new GroupMessage.Link(hash(0), LAYERS, List.of(0, 40_000)),

@@ -9,7 +9,6 @@ import static shoal.codec.group.GroupExperience.LINKING_NANOS;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Contact;
@@ -37,17 +36,19 @@ class GroupExperienceTest {
     private final GroupExperience experience = new GroupExperience();
 
     private void links(long now, String ownTrouble, NodeId... missing) {
-        String trouble = Stream.of(missing).map(id -> id.toShortHex() + ": no").collect(Collectors.joining("; "));
+        List<String> unlinked = Stream.of(ONE, TWO)
+                .map(id -> List.of(missing).contains(id) ? "no" : "")
+                .toList();
         var figures = new GroupFigures(List.of(1024, 0, 0), List.of(0L, 0L, 0L), 0, 0, 11, 0);
-        var helper = new Standing(ownTrouble, 0, null);
+        var helper = new Standing(ownTrouble, 0);
         experience.observe(
-                Map.of(GROUP, Map.of(LEADER, new Standing(trouble, 0, figures), ONE, helper, TWO, helper)), now);
+                Map.of(GROUP, Map.of(LEADER, new Standing("", 0, figures, unlinked), ONE, helper, TWO, helper)), now);
     }
 
     private void shares(long tokens, long tokensOfTwo, int shareOfTwo) {
         var figures = new GroupFigures(
                 List.of(768 - shareOfTwo, 256, shareOfTwo), List.of(tokens, tokens, tokensOfTwo), 1, 1, 11, 150);
-        experience.observe(Map.of(GROUP, Map.of(LEADER, new Standing("", tokens, figures))), 0);
+        experience.observe(Map.of(GROUP, Map.of(LEADER, new Standing("", tokens, figures, List.of("", "")))), 0);
     }
 
     @Test

@@ -15,7 +15,7 @@ import shoal.verticles.bus.Local.GroupMember.Part;
 
 /** Joins what the members of each group have reported into one account of it. */
 final class GroupStates {
-    private static final Standing SILENT = new Standing("it does not answer", 0, null);
+    private static final Standing SILENT = new Standing("it does not answer", 0);
 
     private GroupStates() {}
 
@@ -40,7 +40,7 @@ final class GroupStates {
             NodeId node = group.members().get(rank).id();
             Standing own = formed.standings().getOrDefault(node, SILENT);
             int share = figures.shares().get(rank);
-            String trouble = rank == 0 ? "" : own.trouble().isEmpty() ? leader.troubleWith(node) : own.trouble();
+            String trouble = rank == 0 ? "" : own.trouble().isEmpty() ? leader.troubleWith(rank) : own.trouble();
             members.add(new Local.GroupMember(
                     node,
                     rank == 0 ? Part.LEADING : part(trouble, share),

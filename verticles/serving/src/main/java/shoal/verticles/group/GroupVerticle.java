@@ -6,7 +6,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
@@ -17,7 +16,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
-import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
@@ -188,7 +186,8 @@ public final class GroupVerticle extends VerticleBase {
         throw new CommandException(NO_ORDERS);
     }
 
-    static GroupMessage.Standing standing(String trouble, long tokens, @Nullable GroupFigures figures) {
-        return new GroupMessage.Standing(Bounds.abridge(trouble, GroupMessage.MAX_TEXT_BYTES / 4), tokens, figures);
+    /** Cuts a trouble to what a message takes, at up to four bytes a character. */
+    static String reportable(String trouble) {
+        return Bounds.abridge(trouble, GroupMessage.MAX_TEXT_BYTES / 4);
     }
 }

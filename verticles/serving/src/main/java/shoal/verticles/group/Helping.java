@@ -96,7 +96,7 @@ final class Helping implements Membership {
 
     @Override
     public GroupMessage.Standing standing() {
-        return GroupVerticle.standing(trouble(), tokens.get(), null);
+        return new GroupMessage.Standing(GroupVerticle.reportable(trouble()), tokens.get());
     }
 
     private String trouble() {

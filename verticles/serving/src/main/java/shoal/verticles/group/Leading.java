@@ -273,17 +273,15 @@ final class Leading implements Membership {
         GroupLeader now = leader;
         if (now == null) {
             boolean opens = stage == null || busy;
-            return GroupVerticle.standing(
-                    opens ? "its layers are not open yet" : "its layers run on a device, or page their experts",
-                    0,
-                    null);
+            return new GroupMessage.Standing(
+                    opens ? "its layers are not open yet" : "its layers run on a device, or page their experts", 0);
         }
         GroupFigures figures = now.figures();
-        String trouble = helpers()
-                .filter(rank -> !now.isLinked(rank))
-                .mapToObj(rank -> name(rank) + ": " + troubles.getOrDefault(rank, "it is not linked yet"))
-                .collect(Collectors.joining("; "));
-        return GroupVerticle.standing(trouble, figures.tokens().getFirst(), figures);
+        List<String> unlinked = helpers()
+                .mapToObj(rank -> now.isLinked(rank) ? "" : troubles.getOrDefault(rank, "it is not linked yet"))
+                .map(GroupVerticle::reportable)
+                .toList();
+        return new GroupMessage.Standing("", figures.tokens().getFirst(), figures, unlinked);
     }
 
     @Override

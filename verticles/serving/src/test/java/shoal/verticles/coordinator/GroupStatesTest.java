@@ -13,24 +13,23 @@ import shoal.codec.group.GroupMessage.Standing;
 import shoal.verticles.bus.Local;
 
 class GroupStatesTest {
-    private static final Standing WELL = new Standing("", 0, null);
+    private static final Standing WELL = new Standing("", 0);
 
     @Test
     void eachHelperHasTheStateThatItAndItsLeaderReport() {
         var figures = new GroupFigures(List.of(768, 256, 0, 0, 0, 0), Collections.nCopies(6, 0L), 0, 0, 0, 0);
-        String trouble = id(3).toShortHex() + ": it is not linked yet; " + id(4).toShortHex()
-                + ": other steps; update it; " + id(5).toShortHex() + ": timeout";
+        var unlinked = List.of("", "", "it is not linked yet", "other steps; update it", "timeout");
         var formed = new Groups.Formed(
                 group(id(0), id(1), id(2), id(3), id(4), id(5)),
                 Map.of(
                         id(0),
-                        new Standing(trouble, 0, figures),
+                        new Standing("", 0, figures, unlinked),
                         id(1),
                         WELL,
                         id(2),
                         WELL,
                         id(3),
-                        new Standing(Standing.FETCHING, 0, null),
+                        new Standing(Standing.FETCHING, 0),
                         id(4),
                         WELL));
         assertEquals(
