@@ -3,6 +3,7 @@ package shoal.bridge.kernel.host;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.group.MeshException;
@@ -12,7 +13,7 @@ import shoal.codec.group.Deal.Span;
 import shoal.codec.group.Division;
 
 /**
- * The messages of one exchange. A member's message has its experts' results, its columns of the slots that all need, and last those that only
+ * The messages of one exchange. After its head, a member's message has its experts' results, its columns of the slots that all need, and last those that only
  * the leader needs. So the helpers' message is the beginning of the leader's.
  *
  * @param experts null if no experts' results travel
@@ -81,13 +82,10 @@ record Parcels(
         }
     }
 
-    /** Only an exponent of all ones carries into the sign bit. */
-    private static boolean isFinite(float[] values, int from, int count) {
-        int carries = 0;
-        for (int i = from; i < from + count; i++) {
-            carries |= (Float.floatToRawIntBits(values[i]) & 0x7f80_0000) + 0x0080_0000;
-        }
-        return carries >= 0;
+    /** The kernel's sum is faster than a look at each value, but large values overflow it too. */
+    private boolean isFinite(float[] values, int from, int count) {
+        return Float.isFinite(host.operations.sumOfSquares(values, from, count))
+                || IntStream.range(from, from + count).allMatch(i -> Float.isFinite(values[i]));
     }
 
     private static int bytes(int values, @Nullable ActivationScale packed) {

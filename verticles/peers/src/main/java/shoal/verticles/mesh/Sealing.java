@@ -9,11 +9,13 @@ import shoal.bridge.kernel.group.MeshException;
 import shoal.codec.base.Hash256;
 
 /**
- * Encrypts or decrypts the records of one direction of a link with AES-256-GCM. The nonce holds both ranks, the record's number, and whether
+ * Encrypts or decrypts the records of one direction of a link with AES-128-GCM, as QUIC does. The nonce holds both ranks, the record's number, and whether
  * it ends a message, so a record that is replayed, reflected or reordered does not open. A key serves one mesh only.
  */
 final class Sealing {
     static final int TAG_BYTES = 16;
+
+    private static final int KEY_BYTES = 16;
 
     private final Cipher cipher;
     private final SecretKeySpec key;
@@ -21,7 +23,7 @@ final class Sealing {
     private long records;
 
     Sealing(Hash256 key, int from, int to) {
-        this.key = new SecretKeySpec(key.toBytes(), "AES");
+        this.key = new SecretKeySpec(key.toBytes(), 0, KEY_BYTES, "AES");
         nonce.put(0, (byte) from).put(1, (byte) to);
         try {
             cipher = Cipher.getInstance("AES/GCM/NoPadding");
