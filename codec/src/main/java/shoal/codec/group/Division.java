@@ -7,9 +7,9 @@ import shoal.codec.base.Bounds;
 import shoal.codec.group.Deal.Span;
 
 /**
- * How one batch is divided. Each member derives all members' rows from it, so messages carry only values.
+ * How a batch is divided at one time. Each member derives all members' rows from it, so messages need not name any.
  *
- * @param used each helper's share in this batch, in the order of the deal; 0 if it sits out
+ * @param used each helper's share, in the order of the deal; 0 if it sits out
  */
 public record Division(Deal deal, List<Integer> used) {
     public Division {

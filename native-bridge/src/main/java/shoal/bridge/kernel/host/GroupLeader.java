@@ -297,7 +297,7 @@ public final class GroupLeader implements AutoCloseable {
         double all = parts.stream().mapToLong(part -> part.allBytes).sum();
         double own = Math.max(1, parts.stream().mapToLong(part -> part.ownBytes).sum());
         long alone = nanos - pass.exchangeNanos() + Math.round(pass.dividedNanos() * (all / own - 1));
-        return new Balance.Sample(division, memberNanos, nanos, alone, size);
+        return new Balance.Sample(pass.meanDivision(), memberNanos, nanos, alone, size);
     }
 
     /** Returns the time that each member has computed. */

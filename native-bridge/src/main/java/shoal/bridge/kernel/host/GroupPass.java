@@ -1,6 +1,7 @@
 package shoal.bridge.kernel.host;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -14,10 +15,12 @@ import shoal.bridge.kernel.group.Mesh;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.group.Step;
 import shoal.codec.group.Division;
+import shoal.codec.group.Steering;
 
 /**
  * Takes one member through one batch. The batch's chunks take turns: each sends its parts and lets the other compute, before it collects the
- * other members' parts. If the mesh breaks, the leader repeats the steps since the last exchange for all rows, and finishes alone.
+ * other members' parts. Helpers' messages begin with their times, and the leader's with the shares for the next turn. If the mesh breaks,
+ * the leader repeats the steps since the last exchange for all rows, and finishes alone.
  */
 final class GroupPass {
     /** A lost packet costs TCP 200 ms, and its repetition may be lost too. */
@@ -34,7 +37,7 @@ final class GroupPass {
     private final Outbox outbox;
     private final LongConsumer exchanges;
     private final WeightPrefetch prefetch = new WeightPrefetch();
-    private final Division division;
+    private final Steering steering;
     private @Nullable MeshException failure;
     private long dividedNanos;
     private long exchangeNanos;
@@ -43,7 +46,7 @@ final class GroupPass {
     /** @param exchanges is told how long each exchange took, with the wait for slower members */
     GroupPass(List<Step> steps, Division division, Mesh mesh, Outbox outbox, LongConsumer exchanges) {
         this.steps = steps;
-        this.division = division;
+        steering = new Steering(division);
         this.mesh = mesh;
         this.outbox = outbox;
         this.exchanges = exchanges;
@@ -69,6 +72,11 @@ final class GroupPass {
     /** Why the leader had to finish alone, or null. */
     @Nullable MeshException failure() {
         return failure;
+    }
+
+    /** The shares as the leader has steered them, on average. */
+    Division meanDivision() {
+        return steering.mean();
     }
 
     /** The time spent on this member's own rows. */
@@ -98,6 +106,14 @@ final class GroupPass {
 
         private long sendNanos;
 
+        /** The division of its present turn, and of its next one. */
+        private Division division = steering.division();
+
+        private Division following = division;
+
+        /** How long it has computed its rows since the leader last learnt that. */
+        private long turnNanos;
+
         Chunk(OwnPart own, StageBatch batch) {
             this.own = own;
             this.batch = batch;
@@ -118,6 +134,7 @@ final class GroupPass {
                 if (open != null) {
                     receive(open);
                     own.gathered(open.exchange(), division, tokens, rows);
+                    division = following;
                 }
                 open = advance(division);
                 if (open != null) {
@@ -174,6 +191,7 @@ final class GroupPass {
                     own.compute(divided, by, batch, tokens, rows);
                     long took = System.nanoTime() - begun;
                     dividedNanos += took;
+                    turnNanos += took;
                     longestStepNanos = Math.max(longestStepNanos, took);
                 }
                 case Step.Narrow narrow -> narrow(narrow);
@@ -205,28 +223,69 @@ final class GroupPass {
         private void send(Parcels parcels) {
             long begun = System.nanoTime();
             int members = division.deal().members();
-            int forAll = parcels.write(own.rank, outbox.clear());
+            int head = writeHead(parcels);
+            int forAll = parcels.write(own.rank, outbox);
             // Each member begins with its next neighbour, so that not all send to the same one at once.
             for (int i = 1; i < members; i++) {
                 int to = (own.rank + i) % members;
                 int bytes = to == 0 ? outbox.size() : forAll;
-                if (bytes > 0 && division.takesPart(to)) {
+                if (bytes > head && division.takesPart(to)) {
                     mesh.send(to, outbox.message(bytes));
                 }
             }
             sendNanos = System.nanoTime() - begun;
         }
 
+        /** Begins a message, and returns the size of its head. A message without values is not sent, so its head changes nothing. */
+        private int writeHead(Parcels parcels) {
+            outbox.clear();
+            if (leads) {
+                following = parcels.sends(0, false) ? steering.division() : division;
+                following.used().forEach(outbox::putInt);
+            } else {
+                outbox.putLong(turnNanos);
+                turnNanos = parcels.sends(own.rank, true) ? 0 : turnNanos;
+            }
+            return outbox.size();
+        }
+
+        private Division readShares(ByteBuffer message) {
+            var used = new ArrayList<Integer>();
+            while (used.size() < division.used().size()) {
+                used.add(message.getInt());
+            }
+            return used.equals(division.used()) ? division : new Division(division.deal(), used);
+        }
+
+        private long readNanos(int from, ByteBuffer message) {
+            if (message.remaining() < Long.BYTES) {
+                throw new MeshException("member " + from + " sent too few values");
+            }
+            return Math.max(0, message.getLong());
+        }
+
         private void receive(Parcels parcels) {
             long begun = System.nanoTime();
             int members = division.deal().members();
             long patience = leads ? patienceNanos() : HELPER_PATIENCE_NANOS;
+            long[] memberNanos = new long[members];
             prefetch.aim(steps, next, division, own.rank);
             for (int i = 1; i < members; i++) {
                 int from = (own.rank + members - i) % members;
                 if (division.takesPart(from) && parcels.sends(from, leads)) {
-                    parcels.read(from, leads, mesh.receive(from, patience, prefetch));
+                    ByteBuffer message = mesh.receive(from, patience, prefetch);
+                    if (from == 0) {
+                        following = readShares(message);
+                    } else {
+                        memberNanos[from] = readNanos(from, message);
+                    }
+                    parcels.read(from, leads, message);
                 }
+            }
+            if (leads) {
+                memberNanos[0] = turnNanos;
+                turnNanos = 0;
+                steering.turned(memberNanos);
             }
             long took = sendNanos + System.nanoTime() - begun;
             exchangeNanos += took;

@@ -3,6 +3,7 @@ package shoal.bridge.model.arch;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Stream;
@@ -13,7 +14,11 @@ import shoal.bridge.kernel.group.MeshException;
 final class QueueMesh implements Mesh {
     private static final ByteBuffer END = ByteBuffer.allocate(0);
 
+    /** Helpers report this for some of their turns, so the leader shifts rows in the middle of each batch. */
+    private static final long SLOW_TURN_NANOS = 3_000_000;
+
     private final List<List<BlockingQueue<ByteBuffer>>> links;
+    private final Random times;
     private final int own;
     private volatile boolean open = true;
     private volatile int sent;
@@ -22,6 +27,7 @@ final class QueueMesh implements Mesh {
     private QueueMesh(List<List<BlockingQueue<ByteBuffer>>> links, int own) {
         this.links = links;
         this.own = own;
+        times = new Random(1000L * own);
     }
 
     static List<QueueMesh> of(int members) {
@@ -57,9 +63,11 @@ final class QueueMesh implements Mesh {
             throw new MeshException("member " + own + " has died");
         }
         sent = sent + 1;
-        links.get(own)
-                .get(rank)
-                .add(ByteBuffer.allocate(message.remaining()).put(message).flip());
+        ByteBuffer copy = ByteBuffer.allocate(message.remaining()).put(message).flip();
+        if (own > 0 && copy.remaining() > Long.BYTES) {
+            copy.order(ByteOrder.LITTLE_ENDIAN).putLong(0, times.nextInt(4) == 0 ? SLOW_TURN_NANOS : 0);
+        }
+        links.get(own).get(rank).add(copy);
     }
 
     @Override
