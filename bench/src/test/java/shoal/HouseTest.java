@@ -242,6 +242,9 @@ class HouseTest {
                 "codec.command",
                 "codec.metainfo",
                 "codec.wire");
+        may("verticles.parts", "verticles.bus", "verticles.store", "codec.base", "codec.expert", "codec.gguf");
+        may("verticles.parts", "codec.metainfo", "codec.swarm");
+        may("verticles.piecefetcher", "verticles.parts");
         may("verticles.driver", "codec.base");
         may("verticles.web", "verticles.config", "codec.base");
         may(

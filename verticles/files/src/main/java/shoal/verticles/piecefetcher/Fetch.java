@@ -34,6 +34,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.Confirmation;
 import shoal.verticles.store.LookIn;

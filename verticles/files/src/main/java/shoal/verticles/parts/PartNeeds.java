@@ -1,4 +1,4 @@
-package shoal.verticles.piecefetcher;
+package shoal.verticles.parts;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -22,16 +22,16 @@ import shoal.verticles.store.StoredFile;
  * Determines the pieces that a part of a file needs, as far as the data so far shows. A model's header gives the places
  * of its layers. All methods block.
  */
-final class PartNeeds {
+public final class PartNeeds {
     private static final long FIRST_BYTES = 256 << 10;
 
     private PartNeeds() {}
 
     /** @param isLast whether nothing more is needed when these are here */
-    record Need(Bitfield pieces, boolean isLast) {}
+    public record Need(Bitfield pieces, boolean isLast) {}
 
     /** @throws MalformedException if it is no model, or lacks the layers */
-    static Need of(StoredFile file, Local.Part part) throws IOException {
+    public static Need of(StoredFile file, Local.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {
             case Local.Part.Whole _, Local.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
@@ -48,7 +48,7 @@ final class PartNeeds {
     }
 
     /** As {@link #of}, but a whole file begins with its header too, which tells where another version's tensors belong. */
-    static Need headerFirst(StoredFile file, Local.Part part) throws IOException {
+    public static Need headerFirst(StoredFile file, Local.Part part) throws IOException {
         if (part instanceof Local.Part.Whole && !file.isWhole()) {
             try {
                 Need header = of(file, new Local.Part.Header());

@@ -1,0 +1,5 @@
+/** Which pieces a part of a model's file needs, and whether the stored ones are intact. */
+@NullMarked
+package shoal.verticles.parts;
+
+import org.jspecify.annotations.NullMarked;
