@@ -2,6 +2,7 @@ package shoal.verticles.driver;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Context;
@@ -38,13 +39,14 @@ class MachineDriverTest {
         @Override
         public List<String> handle(String input, long nowNanos) {
             assertFalse(inside, "entered twice");
+            long millis = input.startsWith("wake in ms ") ? Long.parseLong(input.substring(11)) : -1;
             inside = true;
             effects.clear();
             if (input.equals(TICK)) {
                 assertTrue(nowNanos >= deadline, "ticked too early");
                 deadline = Long.MAX_VALUE;
-            } else if (input.startsWith("wake in ms ")) {
-                deadline = nowNanos + 1_000_000L * Long.parseLong(input.substring(11));
+            } else if (millis >= 0) {
+                deadline = nowNanos + 1_000_000L * millis;
             }
             effects.add(input + ".");
             effects.add(input + "!");
@@ -131,5 +133,43 @@ class MachineDriverTest {
             }
         });
         done.get(10, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void anEffectThatThrowsCostsNeitherOtherEffectsNorInputsNorTheTimer() throws Exception {
+        BlockingQueue<String> carriedOut = new LinkedBlockingQueue<>();
+        onContext(() -> {
+            var driver = new AtomicReference<MachineDriver<String, String>>();
+            driver.set(new MachineDriver<>(vertx, new Echo(), TICK, effect -> {
+                if (effect.equals("wake in ms 1.")) {
+                    driver.get().feed("b");
+                    throw new StackOverflowError("of this test");
+                }
+                carriedOut.add(effect);
+            }));
+            driver.get().feed("wake in ms 1");
+        });
+        for (String expected : List.of("wake in ms 1!", "b.", "b!", "tick.")) {
+            assertEquals(expected, carriedOut.poll(10, TimeUnit.SECONDS));
+        }
+    }
+
+    @Test
+    void anInputThatTheMachineRefusesCostsNeitherLaterInputsNorTheTimer() throws Exception {
+        BlockingQueue<String> carriedOut = new LinkedBlockingQueue<>();
+        onContext(() -> {
+            var driver = new AtomicReference<MachineDriver<String, String>>();
+            driver.set(new MachineDriver<>(vertx, new Echo(), TICK, effect -> {
+                if (effect.equals("a.")) {
+                    driver.get().feed("wake in ms never");
+                    driver.get().feed("wake in ms 1");
+                }
+                carriedOut.add(effect);
+            }));
+            assertThrows(NumberFormatException.class, () -> driver.get().feed("a"));
+        });
+        for (String expected : List.of("a.", "a!", "wake in ms 1.", "wake in ms 1!", "tick.")) {
+            assertEquals(expected, carriedOut.poll(10, TimeUnit.SECONDS));
+        }
     }
 }

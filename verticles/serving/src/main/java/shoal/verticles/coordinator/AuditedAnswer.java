@@ -1,7 +1,6 @@
 package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,6 +22,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.TokenLogprob;
+import shoal.verticles.driver.EffectLoop;
 
 /** Stands between a generation and its listener, and carries out what {@link Checkpoints} decides. One event loop. */
 final class AuditedAnswer {
@@ -34,7 +34,7 @@ final class AuditedAnswer {
     private final Scheduler.Request request;
     private final Generations.Listener listener;
     private final Checkpoints checkpoints;
-    private final ArrayDeque<Input> inputs = new ArrayDeque<>();
+    private final EffectLoop<Input, Effect> loop;
 
     /** The request's tokens, then those of {@link #made}. */
     private final List<Integer> tokens;
@@ -48,7 +48,7 @@ final class AuditedAnswer {
     private @Nullable Runnable promptRead;
     private boolean hasTold;
     private int lastToken;
-    private boolean feeding;
+
     private boolean enough;
     private boolean over;
 
@@ -71,6 +71,8 @@ final class AuditedAnswer {
         this.request = request;
         this.listener = listener;
         this.checkpoints = checkpoints;
+        loop = new EffectLoop<>(
+                checkpoints, this::carryOut, (_, fault) -> fail(ErrorCode.INTERNAL, OwnFaults.message(fault)));
         tokens = new ArrayList<>(request.tokens());
     }
 
@@ -81,7 +83,8 @@ final class AuditedAnswer {
         long session;
         SamplingState next = SamplingState.START;
 
-        @Nullable PipelineCheck check;
+        @Nullable
+        PipelineCheck check;
 
         Future<?> checking = Future.succeededFuture();
         boolean hasMoved;
@@ -230,6 +233,7 @@ final class AuditedAnswer {
     private boolean end() {
         boolean isFirst = !over;
         over = true;
+        loop.stop();
         drop();
         audits.ended(request.session());
         return isFirst;
@@ -252,25 +256,17 @@ final class AuditedAnswer {
 
     /** It does without a {@code MachineDriver}, which might queue a token behind the redo that ends its generation. */
     private void feed(Input input) {
-        inputs.add(input);
-        if (feeding) {
-            return;
-        }
-        feeding = true;
         try {
-            while (!over && (!inputs.isEmpty() || checkpoints.deadlineNanos() == 0)) {
-                Input next = Objects.requireNonNullElseGet(inputs.poll(), Input.Tick::new);
-                checkpoints.handle(next, 0).forEach(this::carryOut);
+            if (loop.feed(input) && checkpoints.deadlineNanos() == 0) {
+                feed(new Input.Tick());
             }
-        } finally {
-            feeding = false;
+        } catch (RuntimeException fault) {
+            LOG.error("the checkpoints of an answer failed", fault);
+            fail(ErrorCode.INTERNAL, OwnFaults.message(fault));
         }
     }
 
     private void carryOut(Effect effect) {
-        if (over) {
-            return;
-        }
         switch (effect) {
             case Effect.Check wish -> check(Objects.requireNonNull(attempt), wish);
             case Effect.Deliver(int index) -> deliver(index);
@@ -370,7 +366,7 @@ final class AuditedAnswer {
         tellPromptRead();
         if (!listener.audience().wantsReceipt()) {
             end();
-            listener.finished(reason);
+            OwnFaults.orFail(listener, () -> listener.finished(reason));
             return;
         }
         audits.sign(receipt(count, reason == Frame.StopReason.EOS))
@@ -378,8 +374,10 @@ final class AuditedAnswer {
                         failure -> fail(ErrorCode.INTERNAL, "the receipt could not be made: " + failure.getMessage()))
                 .onSuccess(json -> {
                     if (end()) {
-                        listener.receipt(json);
-                        listener.finished(reason);
+                        OwnFaults.orFail(listener, () -> {
+                            listener.receipt(json);
+                            listener.finished(reason);
+                        });
                     }
                 });
     }

@@ -13,6 +13,7 @@ import shoal.codec.pipeline.EmbeddingQueue.Effect;
 import shoal.codec.pipeline.EmbeddingQueue.Input;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.TextBatchHead;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 
@@ -27,7 +28,7 @@ final class Embeddings {
 
     Embeddings(Vertx vertx, EmbeddingQueue queue, Consumer<Frame> firstStage) {
         this.firstStage = firstStage;
-        driver = new MachineDriver<>(vertx, queue, new Input.Tick(), this::carryOut);
+        driver = new MachineDriver<>(vertx, queue, new Input.Tick(), this::carryOut, this::failed);
     }
 
     /** Completes with {@link Local.Embedded} or {@link Local.GenerationNews.Broken}. */
@@ -53,6 +54,15 @@ final class Embeddings {
     void close(ErrorCode code, String message) {
         driver.stop();
         List.copyOf(waiting.keySet()).forEach(request -> carryOut(new Effect.Fail(request, code, message)));
+    }
+
+    /** A batch that was not sent would hold its place in the queue for minutes. */
+    private void failed(Effect effect, Throwable fault) {
+        if (effect instanceof Effect.Send(Frame.Embed batch)) {
+            TextBatchHead head = batch.head();
+            driver.feed(new Input.Failed(new Frame.EmbedFailed(
+                    head.pipeline(), head.epoch(), head.number(), ErrorCode.INTERNAL, OwnFaults.message(fault))));
+        }
     }
 
     private void carryOut(Effect effect) {

@@ -158,6 +158,7 @@ final class Generations implements Served.Wires {
         /** A helper that adds in another order may compute for it from here on, or has computed a prefix that it may share. */
         default void helpedInexactly() {}
 
+        /** If it throws, {@link #failed} follows. */
         void finished(Frame.StopReason reason);
 
         void failed(ErrorCode code, String message);
@@ -209,7 +210,8 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model is served here. */
-    @Nullable Served served(Model model) {
+    @Nullable
+    Served served(Model model) {
         return models.get(model.name());
     }
 
@@ -482,7 +484,8 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable Embeddings embeddings(Model model) {
+    @Nullable
+    Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }

@@ -363,6 +363,11 @@ final class Requests {
                 TraceContext.parse(form.path(TraceContext.HEADER).asString("")));
         var told = new Told(request, prepared.decoder(), now, new AnswerClock(System.nanoTime()), true);
         told.isChat = form.path("chat").asBoolean(false);
+        OwnFaults.orFail(told, () -> resume(answer, now, prepared, told));
+    }
+
+    private void resume(Journal.Answer answer, Serving now, PreparedRequest prepared, Told told) {
+        Frame.JournalBegun begun = answer.begun();
         told.moved(now.pipeline(), answer.isExact() && !generations.hadInexactHelpers());
         var tokens = new ArrayList<>(begun.prompt());
         SamplingState state = SamplingState.START;
@@ -510,13 +515,14 @@ final class Requests {
 
         @Override
         public void finished(Frame.StopReason reason) {
-            if (!end()) {
+            if (over) {
                 return;
             }
+            List<ReplyEvent> rest = decoder.end(); // If this throws, the answer is still open for its failure.
+            end();
             if (inJournal) {
                 desk.end(request.id(), reason);
             }
-            List<ReplyEvent> rest = decoder.end();
             boolean stopped = decoder.stopText() != null || reason == Frame.StopReason.EOS;
             tell(new Local.GenerationNews.Ended(
                     rest,

@@ -41,6 +41,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Slice;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.FrameStream;
@@ -111,7 +112,8 @@ final class Served {
         IntFunction<ActivationType> activations(Model model);
 
         /** Returns null if there is no draft model. */
-        @Nullable DraftModel draft();
+        @Nullable
+        DraftModel draft();
 
         Tracer tracer();
 
@@ -184,7 +186,7 @@ final class Served {
         if (wires.draft() != null) {
             scheduler.withDraftModel();
         }
-        driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut);
+        driver = new MachineDriver<>(vertx, scheduler, new Input.Tick(), this::carryOut, this::failed);
         prefixes = wires.prefixes(number, model, scheduler, driver::feed);
         Embedder embedder = model.embedder();
         embeddings =
@@ -202,7 +204,8 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable Embeddings embeddings() {
+    @Nullable
+    Embeddings embeddings() {
         return embeddings;
     }
 
@@ -637,7 +640,13 @@ final class Served {
         eachTrace(trace -> trace.failed(code));
         var left = List.copyOf(running.values());
         running.clear();
-        left.forEach(generation -> generation.listener.failed(code, message));
+        for (Running generation : left) {
+            try {
+                generation.listener.failed(code, message);
+            } catch (RuntimeException fault) {
+                LOG.error("a client was not told of its answer's end", fault);
+            }
+        }
         fail(message); // No canary will come back now.
     }
 
@@ -682,22 +691,18 @@ final class Served {
                 prefixes.read(session);
                 Running generation = remove(session);
                 if (generation != null) {
-                    if (generation.trace != null) {
-                        generation.trace.finished(reason);
-                    }
-                    generation.listener.finished(reason);
+                    OwnFaults.orFail(generation.listener, () -> {
+                        if (generation.trace != null) {
+                            generation.trace.finished(reason);
+                        }
+                        generation.listener.finished(reason);
+                    });
                 }
             }
             case Effect.Fail(long session, ErrorCode code, String message) -> {
                 wires.ended(this, session);
                 prefixes.failed(session);
-                Running generation = remove(session);
-                if (generation != null) {
-                    if (generation.trace != null) {
-                        generation.trace.failed(code);
-                    }
-                    generation.listener.failed(code, message);
-                }
+                tellFailed(session, code, message);
             }
             case Effect.Proven proven -> {
                 stands = true;
@@ -716,6 +721,54 @@ final class Served {
                     troubled.trouble(this, pipeline, message);
                 }
             }
+        }
+    }
+
+    /** An effect threw. The generations that it was for end with an error, and all others go on. */
+    private void failed(Effect effect, Throwable fault) {
+        switch (effect) {
+            case Effect.Send(Frame.TokenBatch batch) -> unsent(batch.head(), fault);
+            case Effect.Send(Frame.OpenSequence open) -> abort(open.session(), fault);
+            case Effect.Send(Frame.SequenceTokens tokens) -> abort(tokens.session(), fault);
+            case Effect.SendAgain(Frame.Replay replay) -> unsent(replay.head(), fault);
+            case Effect.Guess wish -> abort(wish.session(), fault);
+            case Effect.PromptRead read -> abort(read.session(), fault);
+            case Effect.Emit emit -> abort(emit.session(), fault);
+            case Effect.Finish finish -> abort(finish.session(), fault);
+            case Effect.Fail(long session, ErrorCode code, String message) -> tellFailed(session, code, message);
+            case Effect.Send _, Effect.Release _, Effect.Proven _, Effect.Trouble _ -> {} // Their timeouts apply.
+        }
+    }
+
+    /** Pictures are all that a single request adds to the sending of a micro-batch, so the requests without any get another try. */
+    private void unsent(BatchHead head, Throwable fault) {
+        List<Long> all = head.slices().stream().map(Slice::session).toList();
+        List<Long> seeing =
+                all.stream().filter(session -> pictures(session) != null).toList();
+        driver.feed(new Input.Failed(new Frame.StageFailed(
+                number,
+                head.epoch(),
+                head.number(),
+                seeing.isEmpty() ? all : seeing,
+                ErrorCode.INTERNAL,
+                OwnFaults.message(fault))));
+    }
+
+    private void abort(long session, Throwable fault) {
+        try {
+            tellFailed(session, ErrorCode.INTERNAL, OwnFaults.message(fault));
+        } finally {
+            cancel(session);
+        }
+    }
+
+    private void tellFailed(long session, ErrorCode code, String message) {
+        Running generation = remove(session);
+        if (generation != null) {
+            if (generation.trace != null) {
+                generation.trace.failed(code);
+            }
+            generation.listener.failed(code, message);
         }
     }
 
@@ -741,13 +794,19 @@ final class Served {
     }
 
     private void moved() {
-        for (Running generation : List.copyOf(running.values())) {
+        for (Map.Entry<Long, Running> each : Map.copyOf(running).entrySet()) {
+            Running generation = each.getValue();
             if (generation.trace != null) {
                 generation.trace.resumed(pipeline, generation.exact);
             }
             if (generation.through != pipeline) {
                 generation.through = pipeline;
-                generation.listener.moved(pipeline, generation.exact);
+                try {
+                    generation.listener.moved(pipeline, generation.exact);
+                } catch (RuntimeException fault) {
+                    LOG.error("a client was not told of a failover", fault);
+                    abort(each.getKey(), fault);
+                }
             }
         }
     }

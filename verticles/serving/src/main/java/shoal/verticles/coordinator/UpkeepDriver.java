@@ -91,7 +91,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                 this::slow);
         upkeep = new Upkeep(
                 new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()), generations::running);
-        driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut);
+        driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut, this::failed);
         placing = new Placing(vertx, endpoint, commands, profile);
         expertOrders = new ExpertOrders(commands, profile);
         finder = new ModelFinder(vertx, endpoint, bus, profile);
@@ -185,17 +185,20 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable Model model() {
+    @Nullable
+    Model model() {
         return model;
     }
 
     /** As {@link Upkeep#ready}. */
-    @Nullable Pipeline pipeline() {
+    @Nullable
+    Pipeline pipeline() {
         return pipelineOf(upkeep.ready());
     }
 
     /** As {@link Upkeep#accepting}. */
-    @Nullable Pipeline accepting() {
+    @Nullable
+    Pipeline accepting() {
         return pipelineOf(upkeep.accepting());
     }
 
@@ -382,6 +385,15 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
             case UpkeepEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? org.slf4j.event.Level.WARN : org.slf4j.event.Level.INFO)
                         .log("{}", text);
+        }
+    }
+
+    /** A transfer has no timeout here, so its ticket must be answered. Plans and trials catch their own faults. */
+    private void failed(UpkeepEffect effect, Throwable fault) {
+        if (effect instanceof UpkeepEffect.Load load) {
+            transfer(load.ticket(), Future.failedFuture(fault));
+        } else if (effect instanceof UpkeepEffect.Unload unload) {
+            transfer(unload.ticket(), Future.failedFuture(fault));
         }
     }
 
