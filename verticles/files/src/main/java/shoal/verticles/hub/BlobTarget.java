@@ -38,6 +38,11 @@ final class BlobTarget implements ResumableDownload.Target {
     }
 
     @Override
+    public long listedSize() {
+        return file.size();
+    }
+
+    @Override
     public ResumableDownload.Resume resume() {
         return new ResumableDownload.Resume(
                 Math.clamp(file.size() - 1, 0, partial.toFile().length()), "");

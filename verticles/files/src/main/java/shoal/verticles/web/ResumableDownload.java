@@ -23,7 +23,12 @@ public final class ResumableDownload {
 
     private static final int BUFFER_BYTES = 1 << 18;
     private static final long WRITE_NANOS = 50_000_000;
-    private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18}|\\*)");
+    private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-(\\d{1,18})/(\\d{1,18}|\\*)");
+
+    /** The hub's storage refuses a request for all of a larger file, and one for all of its rest. */
+    private static final long MAX_UNBOUNDED_BYTES = 50_000_000_000L;
+
+    private static final long RANGE_BYTES = 8L << 30;
 
     private final RemoteFile remote;
     private final URI address;
@@ -33,6 +38,7 @@ public final class ResumableDownload {
     private final long startNanos = System.nanoTime();
     private @Nullable GrowingFile file;
     private long received;
+    private boolean boundsRanges;
 
     /**
      * The point at which a download resumes.
@@ -45,6 +51,11 @@ public final class ResumableDownload {
     /** The owner of the partial file. */
     public interface Target {
         Path partial();
+
+        /** The size of the whole file, if it is known before any request; else -1. */
+        default long listedSize() {
+            return -1;
+        }
 
         /** Is called before each attempt. */
         Resume resume() throws IOException;
@@ -79,6 +90,7 @@ public final class ResumableDownload {
         this.timeout = timeout;
         this.bytesPerSecond = bytesPerSecond;
         this.target = target;
+        boundsRanges = target.listedSize() > MAX_UNBOUNDED_BYTES;
     }
 
     /**
@@ -107,12 +119,13 @@ public final class ResumableDownload {
         }
     }
 
-    /** Returns false if the target has found earlier bytes to resume from. */
+    /** Returns false if another request must follow: for the next range, or because the target has found earlier bytes to resume from. */
     private boolean attempt() throws IOException {
         Resume resume = target.resume();
         var headers = new HashMap<String, String>();
-        if (resume.offset > 0) {
-            headers.put("Range", "bytes=" + resume.offset + "-");
+        if (resume.offset > 0 || boundsRanges) {
+            headers.put(
+                    "Range", "bytes=" + resume.offset + "-" + (boundsRanges ? resume.offset + RANGE_BYTES - 1 : ""));
             if (!resume.validator.isEmpty()) {
                 headers.put("If-Range", resume.validator);
             }
@@ -137,10 +150,23 @@ public final class ResumableDownload {
             if (size >= 0 && into.size() < 0) {
                 into.expect(size, target.newHasher(size));
             }
-            receive(response.body(), into);
+            long end = isRange && boundsRanges ? endOfRange(response) : Long.MAX_VALUE;
+            receive(response.body(), into, end);
+            if (into.length() != into.size()) {
+                if (target.resume().offset() != into.length()) {
+                    throw new PermanentFailureException(
+                            WebAddress.shown(address)
+                                    + " gives the file only in ranges, without an ETag or a date to tell its version. Use another server.");
+                }
+                return false;
+            }
             into.finish();
             return true;
         } catch (HttpStatusException failure) {
+            if (failure.status() == 400 && !boundsRanges) {
+                boundsRanges = true;
+                return false;
+            }
             throw failure.status() == 416 ? discard("the file there has become shorter") : failure;
         } catch (ZipException damaged) {
             throw new PermanentFailureException(WebAddress.shown(address)
@@ -166,11 +192,11 @@ public final class ResumableDownload {
 
     private long sizeOfWhole(WebResponse response, long offset) throws PermanentFailureException {
         Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
-        if (range.matches() && Long.parseLong(range.group(1)) == offset) {
-            if (range.group(2).equals("*")) {
+        if (range.matches() && Long.parseLong(range.group(1)) == offset && Long.parseLong(range.group(2)) >= offset) {
+            if (range.group(3).equals("*")) {
                 return -1;
             }
-            long size = Long.parseLong(range.group(2));
+            long size = Long.parseLong(range.group(3));
             if (size > offset && (file == null || file.size() < 0 || file.size() == size)) {
                 return size;
             }
@@ -179,10 +205,16 @@ public final class ResumableDownload {
                 WebAddress.shown(address) + " answers another range than was asked for. Use another server.");
     }
 
-    private void receive(InputStream body, GrowingFile into) throws IOException {
+    private static long endOfRange(WebResponse response) {
+        Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
+        return range.matches() ? Long.parseLong(range.group(2)) + 1 : Long.MAX_VALUE;
+    }
+
+    /** @param end the offset behind the body's last byte, if that is not the file's end */
+    private void receive(InputStream body, GrowingFile into, long end) throws IOException {
         var buffer = new byte[bytesPerSecond > 0 ? Math.clamp(bytesPerSecond / 20, 1, BUFFER_BYTES) : BUFFER_BYTES];
-        while (into.length() != into.size()) {
-            if (!copySome(body, buffer, into)) {
+        while (into.length() != into.size() && into.length() < end) {
+            if (!copySome(body, buffer, into, end)) {
                 if (into.size() >= 0) {
                     throw new IOException("the connection ended early");
                 }
@@ -199,8 +231,8 @@ public final class ResumableDownload {
      * Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. Returns false
      * at the end.
      */
-    private boolean copySome(InputStream body, byte[] buffer, GrowingFile into) throws IOException {
-        long missing = into.size() < 0 ? Long.MAX_VALUE : into.size() - into.length();
+    private boolean copySome(InputStream body, byte[] buffer, GrowingFile into, long end) throws IOException {
+        long missing = (into.size() < 0 ? end : Math.min(end, into.size())) - into.length();
         int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, missing);
         long begun = System.nanoTime();
         int filled = 0;
