@@ -70,7 +70,19 @@ public final class FetchCommand implements Callable<Integer> {
     /** This is the limit of torrent.webSeeds. */
     static final int MAX_WEB_SEEDS = 32;
 
-    private static final String BY_SHA1 = " by SHA-1 alone";
+    /** What says that the fetched bytes are right. */
+    private enum Proof {
+        TREE(", every piece verified"),
+        SHA1(", every piece verified by SHA-1 alone"),
+        NONE("");
+
+        final String words;
+
+        Proof(String words) {
+            this.words = words;
+        }
+    }
+
     private static final int STALL_SECONDS = 120;
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** A peer that has not answered is reported only after this time. */
@@ -287,10 +299,15 @@ public final class FetchCommand implements Callable<Integer> {
             for (Fetched each : fetched) {
                 StoredFile stored = peer.store.find(each.result.piecesRoot()).orElseThrow();
                 Path path = stored.isWhole() ? place(peer, stored, each.name) : each.result.path();
-                String note = !stored.isWhole()
-                        ? ", layers " + layers + " of the model, in a sparse file"
-                        : each.bySha1 ? BY_SHA1 : "";
-                tellEnd(Local.Source.named(each.result.bytesBySource()), path, each.result.size(), seconds, note);
+                String note = !stored.isWhole() ? ", layers " + layers + " of the model, in a sparse file" : "";
+                Proof proof = stored.isWhole() && each.bySha1 ? Proof.SHA1 : Proof.TREE;
+                tellEnd(
+                        Local.Source.named(each.result.bytesBySource()),
+                        path,
+                        each.result.size(),
+                        seconds,
+                        proof,
+                        note);
             }
             return CommandLine.ExitCode.OK;
         }
@@ -464,6 +481,7 @@ public final class FetchCommand implements Callable<Integer> {
                 done.path(),
                 done.metainfo().length(),
                 progress.seconds(),
+                Proof.NONE,
                 ", info-hash " + done.metainfo().infoHash() + "; nothing but the server's word says what it is");
         return CommandLine.ExitCode.OK;
     }
@@ -483,25 +501,18 @@ public final class FetchCommand implements Callable<Integer> {
         vertx.cancelTimer(telling);
     }
 
-    private void tellEnd(Map<String, Long> bytes, Path path, long size, double seconds, String note) {
+    private void tellEnd(Map<String, Long> bytes, Path path, long size, double seconds, Proof proof, String note) {
         if (json) {
             var done = new LinkedHashMap<String, Object>();
             done.put("bytes", bytes);
             done.put("seconds", Math.round(seconds * 1000) / 1000.0);
             done.put("path", path.toString());
-            if (note.equals(BY_SHA1)) {
+            if (proof == Proof.SHA1) {
                 done.put("verified_by", "sha1");
             }
             System.out.println(JsonMapper.shared().writeValueAsString(done));
         } else {
-            System.out.printf(
-                    Locale.ROOT,
-                    "%s: %,d bytes in %.1f s%s%s%n",
-                    path,
-                    size,
-                    seconds,
-                    note.startsWith(", info-hash") ? "" : ", every piece verified",
-                    note);
+            System.out.printf(Locale.ROOT, "%s: %,d bytes in %.1f s%s%s%n", path, size, seconds, proof.words, note);
         }
     }
 
