@@ -56,6 +56,7 @@ class HouseTest {
             "verticles.dht",
             "verticles.pieceserver",
             "verticles.piecefetcher",
+            "verticles.scrub",
             "verticles.shardloader",
             "verticles.inferencestage",
             "verticles.holders",
@@ -244,7 +245,10 @@ class HouseTest {
                 "codec.wire");
         may("verticles.parts", "verticles.bus", "verticles.store", "codec.base", "codec.expert", "codec.gguf");
         may("verticles.parts", "codec.metainfo", "codec.swarm");
-        may("verticles.piecefetcher", "verticles.parts");
+        for (String user : List.of("piecefetcher", "shardloader", "group", "holders")) {
+            may("verticles." + user, "verticles.parts");
+        }
+        may("verticles.scrub", "codec.swarm");
         may("verticles.driver", "codec.base");
         may("verticles.web", "verticles.config", "codec.base");
         may(

@@ -6,12 +6,14 @@ import static shoal.codec.base.Bounds.requireText;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -250,6 +252,30 @@ public sealed interface Command {
     }
 
     /**
+     * Told to all: pieces of a file that the sender has stored do not match their hashes.
+     *
+     * @param used whether it may have computed with them. It has dropped the file's layers then
+     */
+    record ShardDamaged(Hash256 piecesRoot, String file, boolean used) implements Command {
+        public static final String NAME = "SHARD_DAMAGED";
+
+        public ShardDamaged {
+            Metainfo.checkName(file);
+        }
+
+        /** What a client is told whose answer may have used the file. */
+        public static String apology(String file, NodeId node) {
+            return Bounds.abridge(file, 100) + " is damaged on node " + node.toShortHex()
+                    + ", so this answer may be wrong. Ask again; the file is being repaired.";
+        }
+
+        @Override
+        public String name() {
+            return NAME;
+        }
+    }
+
+    /**
      * Told to all: how far the sender is with fetching a shard, or some layers of a model.
      *
      * @param size of what it needs, in bytes
@@ -347,6 +373,7 @@ public sealed interface Command {
             Trace.NAME,
             ShardLoaded.NAME,
             ShardProgress.NAME,
+            ShardDamaged.NAME,
             NodeReady.NAME);
 
     /**

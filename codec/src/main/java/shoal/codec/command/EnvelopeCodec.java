@@ -169,6 +169,10 @@ public final class EnvelopeCodec {
                 params.put("shard_id", loaded.shardId());
                 params.set("layers", layers(loaded.layers()));
             }
+            case Command.ShardDamaged damaged ->
+                params.put("info_hash", damaged.piecesRoot().toHex())
+                        .put("file", damaged.file())
+                        .put("used", damaged.used());
             case Command.ShardProgress progress -> {
                 params.put("shard_id", progress.shardId());
                 params.put("verified_bytes", progress.verifiedBytes());
@@ -544,6 +548,8 @@ public final class EnvelopeCodec {
                 yield new Command.ShardLoaded(
                         params.integer("shard_id"), layers == null ? new LayerRange(0, 0) : layers);
             }
+            case Command.ShardDamaged.NAME ->
+                new Command.ShardDamaged(params.hash("info_hash"), params.text("file"), params.flagOr("used", true));
             case Command.ShardProgress.NAME ->
                 new Command.ShardProgress(
                         params.integer("shard_id"),

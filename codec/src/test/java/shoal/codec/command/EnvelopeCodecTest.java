@@ -169,6 +169,7 @@ class EnvelopeCodecTest {
                                 5,
                                 -1)),
                 new Command.ShardLoaded(3, new LayerRange(6, 7)),
+                new Command.ShardDamaged(Hash256.sha256(new byte[1]), "model.gguf", true),
                 new Command.ShardProgress(3, 10, 20, null, null),
                 new Command.ShardProgress(3, 10, 20, 5, 2),
                 new Command.StandBy(3, new LayerRange(4, 7), HASH, List.of(CONTACT, CONTACT)),

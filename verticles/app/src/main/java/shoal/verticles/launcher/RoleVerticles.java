@@ -46,6 +46,7 @@ import shoal.verticles.prefix.PrefixVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
 import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.torrent.TorrentVerticle;
@@ -80,6 +81,8 @@ record RoleVerticles(
     List<Deployable> all(Peers computing, UnaryOperator<Kernels> aroundKernels) throws IOException {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         var all = new ArrayList<Deployable>();
+        all.add(new ScrubVerticle(
+                bus, files.integrity(), stages == null ? () -> true : stages::isIdle, ScrubVerticle.INTERVAL));
         all.add(new WakeVerticle(quic, bus, profile, role));
         if (role == Role.COORDINATOR || stages != null) {
             all.add(new AuditVerticle(quic, bus, profile, files, aroundKernels));

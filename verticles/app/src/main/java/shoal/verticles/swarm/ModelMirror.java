@@ -51,6 +51,7 @@ final class ModelMirror extends VerticleBase {
     @Override
     public Future<?> start() {
         bus.listen(Addresses.FETCH_PROGRESS, _ -> notBeforeNanos = System.nanoTime() + QUIET.toNanos());
+        bus.listen(Addresses.FILE_DAMAGED, _ -> whole.clear());
         vertx.setPeriodic(QUIET.toMillis() / 2, _ -> look());
         return Future.succeededFuture();
     }

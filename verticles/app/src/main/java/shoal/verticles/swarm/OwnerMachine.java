@@ -20,6 +20,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.member.Roster;
+import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -47,6 +48,7 @@ public final class OwnerMachine implements AutoCloseable {
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineRoles roles;
+    private final BiConsumer<Path, Metainfo> restore;
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
     private @Nullable RoleProcess rendezvous;
 
@@ -54,7 +56,9 @@ public final class OwnerMachine implements AutoCloseable {
     private @Nullable ShardStore nodeStore;
     private List<ArrivingFile> arriving = List.of();
 
-    public OwnerMachine(MachineSettings settings, SwarmBook book) {
+    /** @param restore mends a damaged model from where it came; it gets a thread of its own */
+    public OwnerMachine(MachineSettings settings, SwarmBook book, BiConsumer<Path, Metainfo> restore) {
+        this.restore = restore;
         this.settings = settings;
         this.book = book;
         roles = new MachineRoles(settings, book);
@@ -84,7 +88,7 @@ public final class OwnerMachine implements AutoCloseable {
         RoleProcess.Running node = roles.startNode(
                         reader ->
                                 reader.option("MODEL", "store.lookIn", lookIn).option("MODEL", "torrent.links", links),
-                        _ -> {})
+                        this::restoreDamaged)
                 .running();
         nodeStore = node.store();
         arriving = List.copyOf(coming);
@@ -124,6 +128,7 @@ public final class OwnerMachine implements AutoCloseable {
         RoleProcess process =
                 roles.startRendezvous(port, reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()));
         rendezvous = process;
+        restoreDamaged(process.running().bus());
         Peers peers = process.running().peers();
 
         Executor ownThread =
@@ -133,6 +138,15 @@ public final class OwnerMachine implements AutoCloseable {
                     () -> HomeNetwork.openPort(settings, port, outside -> opened(peers, outside, inside)), ownThread);
         }
         ownThread.execute(() -> HomeNetwork.announce(settings, book, port));
+    }
+
+    private void restoreDamaged(CommandBus role) {
+        role.listen(
+                Addresses.FILE_DAMAGED,
+                news -> Thread.ofPlatform()
+                        .daemon()
+                        .name("restore")
+                        .start(() -> restore.accept(news.path(), news.file())));
     }
 
     /** The page learns these from its coordinator. */

@@ -98,6 +98,14 @@ record HubAddress(String repository, String revision, String path, String tag) {
         return repository.substring(repository.indexOf('/') + 1);
     }
 
+    /** The repository that has this folder in the cache, or null if it is no model's. */
+    static @Nullable HubAddress ofFolder(String folder) {
+        String[] parts = folder.split("--", -1);
+        return parts.length == 3 && parts[0].equals("models")
+                ? new HubAddress(parts[1] + "/" + parts[2], "main", "", "")
+                : null;
+    }
+
     /** The repository's folder in the cache. */
     String folderName() {
         return "models--" + repository.replace("/", "--");

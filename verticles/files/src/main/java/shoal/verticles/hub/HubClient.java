@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
@@ -151,6 +152,10 @@ final class HubClient {
         }
     }
 
+    void repair(String commit, HubFile file, FileRepair repair) throws IOException {
+        repair.from(new RemoteFile(web, source(commit, file)), settings.downloadTimeout());
+    }
+
     private URI source(String commit, HubFile file) {
         return URI.create(settings.endpoint() + "/" + address.repository() + "/resolve/" + commit + "/"
                 + LinkText.encode(file.path()).replace("%2F", "/"));
@@ -212,6 +217,11 @@ final class HubClient {
                     + (hasToken ? "use a token that may read it." : "set HF_TOKEN.");
         }
         String said = refusal.header("X-Error-Message");
+        if (refusal.status() == 400 && !file.isEmpty()) { // The hub's storage refuses some very large files so.
+            return hub() + " answers 400 for " + file + (said.isEmpty() ? "" : " (" + said + ")")
+                    + ". Download it with 'hf download " + address.repository() + " " + file
+                    + "', whose cache Shoal reads.";
+        }
         return hub() + " answers " + refusal.status() + " for " + (file.isEmpty() ? "" : file + " of ")
                 + address.repository() + (said.isEmpty() ? "" : " (" + said + ")")
                 + ". Check the name, and that you may read it there.";

@@ -82,6 +82,21 @@ final class RepositoryCache {
         }
     }
 
+    record Listed(String commit, HubFile file) {}
+
+    /** The entry of a commit's list whose bytes lie at this real path, or null. */
+    @Nullable Listed listing(Path realPath) throws IOException {
+        for (String commit : LibraryFolders.names(root.resolve("snapshots"))) {
+            for (HubFile file : Objects.requireNonNullElse(files(commit), List.<HubFile>of())) {
+                Path link = snapshot(commit).resolve(file.path());
+                if (Files.exists(link) && link.toRealPath().equals(realPath)) {
+                    return new Listed(commit, file);
+                }
+            }
+        }
+        return null;
+    }
+
     /** Records what the hub said, so that the next start need not ask. A read-only cache stays as it is. */
     void remember(String revision, String commit, List<HubFile> files) throws IOException {
         if (Files.isDirectory(root) && !Files.isWritable(root)) {

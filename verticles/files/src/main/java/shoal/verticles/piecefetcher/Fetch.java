@@ -34,6 +34,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.bus.Milestone;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.parts.PartCheck;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.Confirmation;
@@ -102,7 +103,7 @@ final class Fetch implements Sources.Listener {
     private boolean lastPart;
     private boolean finishing;
     private boolean gaveWay;
-    private boolean holds;
+    private @Nullable Future<Hash256> hold;
     private boolean over;
     private long beat = -1;
 
@@ -269,13 +270,13 @@ final class Fetch implements Sources.Listener {
             foreign.end();
             bus.tell(Addresses.FETCH_CLOSED, new Local.FetchClosed(known.piecesRoot(), foreign, confirmed));
         }
-        if (holds && known != null) {
-            vertx.executeBlocking(
+        if (hold != null) { // A worker may be about to take it.
+            hold.compose(root -> vertx.executeBlocking(
                     () -> {
-                        store.release(known.piecesRoot(), FETCHING);
-                        return null;
+                        store.release(root, FETCHING);
+                        return root;
                     },
-                    false);
+                    false));
         }
     }
 
@@ -592,7 +593,15 @@ final class Fetch implements Sources.Listener {
         }
         metainfo = known;
         sources.forEach(source -> source.useless = false);
-        vertx.executeBlocking(() -> begin(known), false).onSuccess(this::run).onFailure(this::failWith);
+        hold = vertx.executeBlocking(
+                () -> {
+                    store.hold(known.piecesRoot(), FETCHING);
+                    return known.piecesRoot();
+                },
+                false);
+        hold.compose(_ -> vertx.executeBlocking(() -> begin(known), false))
+                .onSuccess(this::run)
+                .onFailure(this::failWith);
     }
 
     private void failWith(Throwable failure) {
@@ -600,8 +609,6 @@ final class Fetch implements Sources.Listener {
     }
 
     private StoredFile begin(Metainfo known) throws IOException {
-        store.hold(known.piecesRoot(), FETCHING);
-        holds = true;
         if (wanted.folder() != null && !known.isProvisional()) {
             store.adoptIfThere(wanted.folder().resolve(known.name()), known.piecesRoot());
         }
@@ -648,7 +655,7 @@ final class Fetch implements Sources.Listener {
             if (over) {
                 return;
             }
-            local = Objects.requireNonNull(local).or(step.found);
+            local = Objects.requireNonNull(local).or(step.found).and(step.now.verified());
             lastPart = step.need.isLast();
             if (!begun) {
                 begun = true;
@@ -661,7 +668,9 @@ final class Fetch implements Sources.Listener {
         });
     }
 
-    private Step find(StoredFile here) throws IOException {
+    private Step find(StoredFile stored) throws IOException {
+        PartCheck.beforeUse(store, stored.piecesRoot(), part());
+        StoredFile here = store.begin(stored.metainfo(), 0); // A damaged file can be written to again after this.
         Bitfield none = Bitfield.none(here.verified().size());
         if (part() instanceof Local.Part.Metadata) {
             return new Step(PartNeeds.of(here, part()), here, none);
@@ -676,6 +685,10 @@ final class Fetch implements Sources.Listener {
             return new Step(need, here, none);
         }
         StoredFile now = lookIn.take(here.metainfo(), need.pieces(), _ -> {});
+        if (now.isWhole()
+                && !PartCheck.beforeUse(store, now.piecesRoot(), part()).isWhole()) {
+            return find(now); // The copy on this machine was trusted for its size and time.
+        }
         if (need.isLast()) {
             now = lookIn.takeShifted(now, need.pieces(), versions);
         }
@@ -725,12 +738,13 @@ final class Fetch implements Sources.Listener {
         }
 
         @Override
-        public void failed(String cause, Bitfield missing) {
-            String lacking = cause.contains(missing.toString()) ? "" : ". Missing: " + missing;
-            String remedy = cause.endsWith(" is kept")
-                    ? "."
-                    : ". What is here is kept; start it again when a source can give the rest.";
-            failAfterAsking(cause + lacking, remedy);
+        public void stalled(String cause) {
+            failAfterAsking(cause, ". What is here is kept; start it again when a source can give the rest.");
+        }
+
+        @Override
+        public void notStored(String cause, Bitfield missing) {
+            failAfterAsking(cause + ". Missing: " + missing, ".");
         }
     }
 

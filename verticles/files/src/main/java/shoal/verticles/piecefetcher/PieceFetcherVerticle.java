@@ -27,6 +27,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.parts.PartCheck;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -164,7 +165,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
         Hash256 root = found.get().piecesRoot();
         try {
             if (store.adopt(path).piecesRoot().equals(root)) {
-                return found;
+                return Optional.of(PartCheck.beforeUse(store, root, wanted.part())
+                        .named(found.get().metainfo()));
             }
             LOG.warn("{} is not any more what it was; it is fetched again", path);
         } catch (IOException gone) {

@@ -64,8 +64,11 @@ final class PieceTransfer {
 
         void finished();
 
-        /** @param missing the pieces that are still missing */
-        void failed(String cause, Bitfield missing);
+        /** No source gives what is missing, which the cause names. */
+        void stalled(String cause);
+
+        /** The store has refused a piece. The cause has the remedy. */
+        void notStored(String cause, Bitfield missing);
     }
 
     private final Vertx vertx;
@@ -101,6 +104,7 @@ final class PieceTransfer {
     private long localBytes;
     private long wantedBytes;
     private boolean tells;
+    private boolean storageFailed;
 
     /** Creates a transfer without sources or wanted pieces. */
     PieceTransfer(
@@ -167,6 +171,7 @@ final class PieceTransfer {
     }
 
     private void feed(Input input) {
+        storageFailed |= input instanceof Input.StorageFailed;
         if (driver != null) {
             driver.feed(input);
         }
@@ -324,7 +329,13 @@ final class PieceTransfer {
                 }
             }
             case Effect.Finished _ -> listener.finished();
-            case Effect.Failed(Bitfield missing, String cause) -> listener.failed(cause, missing);
+            case Effect.Failed(Bitfield missing, String cause) -> {
+                if (storageFailed) {
+                    listener.notStored(cause, missing);
+                } else {
+                    listener.stalled(cause);
+                }
+            }
         }
     }
 

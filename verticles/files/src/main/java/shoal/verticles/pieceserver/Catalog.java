@@ -82,10 +82,9 @@ final class Catalog {
                 .onSuccess(_ -> LOG.info("[TORRENT] ✓ All torrent files registered in DHT - auto-propagation enabled"));
     }
 
-    /** Each under all its names, by name. */
+    /** Each under all its names, by name. A damaged file stays listed, since others may have the pieces that it has lost. */
     private Stream<Metainfo> wholeFiles() {
         return seeded.values().stream()
-                .filter(Seeded::isWhole)
                 .flatMap(file -> file.names.stream())
                 .filter(name -> !StoredFile.isLoan(name.name()))
                 .sorted(Comparator.comparing(Metainfo::name));
@@ -218,6 +217,18 @@ final class Catalog {
         vertx.executeBlocking(() -> store.find(root).isEmpty(), false).onSuccess(gone -> {
             if (gone) {
                 forget(root);
+            }
+        });
+    }
+
+    /** Stops offering the pieces that a file has lost. Its followers ask again, and learn what is left. */
+    void damaged(Hash256 root) {
+        vertx.executeBlocking(() -> store.find(root), false).onSuccess(found -> {
+            Seeded file = seeded.get(root);
+            if (file != null && found.isPresent()) {
+                file.verified.and(found.get().verified().toBitSet());
+                file.firstCopies = null;
+                Set.copyOf(file.followers).forEach(Session::leave);
             }
         });
     }

@@ -82,6 +82,7 @@ public final class PieceServerVerticle extends VerticleBase {
         bus.listen(Addresses.UPLOAD_LEFT, sending::left);
         bus.listen(Addresses.PIECES_VERIFIED, catalog::verified);
         bus.listen(Addresses.FILE_STORED, stored -> catalog.lookUp(stored.piecesRoot()));
+        bus.listen(Addresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
         store.onRemoved(file -> context.runOnContext(_ -> catalog.forget(file.piecesRoot())));
         Promise<Void> started = Promise.promise();
         vertx.setTimer(START_PATIENCE_MILLIS, _ -> started.tryComplete());

@@ -69,6 +69,6 @@ public final class Confirmation {
                 : store.torrents().rootOf(standIn).equals(Optional.of(file.piecesRoot()))
                         || provisional.length() == standIn.length()
                                 && store.verify(place, standIn).isFull();
-        return isSame ? Optional.of(store.adoptAs(file, place.toRealPath(), before)) : Optional.empty();
+        return isSame ? Optional.of(store.adoptAs(file, place.toRealPath(), before, true)) : Optional.empty();
     }
 }

@@ -109,6 +109,9 @@ public final class JoinedFile {
 
     private void copy(int part, long offset, int size, ByteBuffer target) throws IOException {
         Path path = path(part);
+        if (size > 0) {
+            store.requireIntact(parts.get(part), offset, size);
+        }
         ByteBuffer slice = target.slice(target.position(), size);
         try (FileChannel channel = FileChannel.open(path)) {
             while (slice.hasRemaining()) {

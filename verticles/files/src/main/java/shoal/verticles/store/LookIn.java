@@ -45,8 +45,8 @@ public final class LookIn {
     private final List<Path> directories;
     private final Supplier<List<Path>> files;
 
-    /** A file with pieces of the one that is wanted. */
-    record Match(Path path, Fingerprint fingerprint, Bitfield pieces) {}
+    /** A file with pieces of the one that is wanted. @param checked whether they were hashed just now */
+    record Match(Path path, Fingerprint fingerprint, Bitfield pieces, boolean checked) {}
 
     /** @param directories these are searched recursively; missing ones are ignored */
     public LookIn(ShardStore store, List<Path> directories) {
@@ -84,7 +84,7 @@ public final class LookIn {
 
     /**
      * A split set on this machine that is seeded as one file with this name and hash, or null. The result's path is that of the first
-     * part, and only the parts are in the store.
+     * part, and only the parts are in the store. They count as in use from now on, and a set with a damaged part is passed over.
      */
     public @Nullable StoredFile joinedSet(String name, Hash256 hash) throws IOException {
         for (Path first : candidates()) {
@@ -95,10 +95,13 @@ public final class LookIn {
             try {
                 var parts = new ArrayList<Hash256>();
                 for (String part : SplitSet.fileNames(firstName)) {
-                    parts.add(store.adopt(first.resolveSibling(part)).piecesRoot());
+                    parts.add(soundPart(first.resolveSibling(part)));
                 }
                 Metainfo joined = new JoinedFile(store, parts).metainfo(name);
                 if (joined.piecesRoot().equals(hash) || joined.infoHash().hash().equals(hash)) {
+                    for (Hash256 part : parts) {
+                        store.integrity().useAsPart(part, joined.piecesRoot());
+                    }
                     return new StoredFile(
                             first, joined, Bitfield.all(joined.pieces().count()));
                 }
@@ -107,6 +110,14 @@ public final class LookIn {
             }
         }
         return null;
+    }
+
+    private Hash256 soundPart(Path file) throws IOException {
+        StoredFile part = store.adopt(file);
+        if (!part.isWhole()) {
+            throw new IOException(file + " is damaged");
+        }
+        return part.piecesRoot();
     }
 
     private Metainfo hashed(Path file) throws IOException {
@@ -159,8 +170,8 @@ public final class LookIn {
         StoredFile here = store.find(wanted.piecesRoot()).orElseThrow();
         List<Match> found = find(wanted);
         if (!found.isEmpty() && found.getFirst().pieces().isFull()) {
-            StoredFile whole = store.adoptAs(
-                    wanted, found.getFirst().path(), found.getFirst().fingerprint());
+            Match copy = found.getFirst();
+            StoredFile whole = store.adoptAs(wanted, copy.path(), copy.fingerprint(), copy.checked());
             taken.accept(wanted.length() - here.heldBytes());
             return whole;
         }
@@ -227,15 +238,17 @@ public final class LookIn {
                         + wanted.piecesRoot().toHex() + "." + wanted.pieceLength(),
                 ".bits");
         int count = wanted.pieces().count();
-        if (Files.exists(note) && Files.size(note) == (count + 7) / 8) {
-            return new Match(file, now, Bitfield.parse(Files.readAllBytes(note), count));
+        if (Files.exists(note)
+                && Files.size(note) == (count + 7) / 8
+                && !store.integrity().isDamaged(now)) {
+            return new Match(file, now, Bitfield.parse(Files.readAllBytes(note), count), false);
         }
         Bitfield pieces = store.verify(file, wanted);
         if (Fingerprint.of(file).equals(now)) {
             Files.createDirectories(cache);
             FileWriter.writeAtomically(note, ByteBuffer.wrap(pieces.toBytes()), false);
         }
-        return new Match(file, now, pieces);
+        return new Match(file, now, pieces, true);
     }
 
     private Path note(Path file, String what, String ending) {

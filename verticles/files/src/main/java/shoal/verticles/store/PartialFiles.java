@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.swarm.Bitfield;
 
 /**
  * Sparse files of which some pieces are here, each as four files named by the pieces root: {@code data}, {@code map}
@@ -39,6 +40,36 @@ final class PartialFiles {
     StoreEntry create(Metainfo metainfo) throws IOException {
         FileWriter.writeAtomically(file(metainfo.piecesRoot(), "meta"), ByteBuffer.wrap(metainfo.toTorrent()), true);
         return open(metainfo);
+    }
+
+    /**
+     * Makes a complete file that has lost pieces a partial one again. It keeps its inode, so what is mapped stays valid. After a crash
+     * in between, all its pieces are fetched again.
+     */
+    void reopen(StoreEntry entry) throws IOException {
+        Hash256 root = entry.root();
+        Path data = file(root, "data");
+        delete(root);
+        FileWriter.writeAtomically(file(root, "meta"), ByteBuffer.wrap(entry.metainfo.toTorrent()), true);
+        FileChannel reading = entry.channel;
+        FileWriter.moveInPlace(entry.path, data);
+        entry.path = data;
+        entry.fingerprint = null;
+        entry.settling = false;
+        entry.map = mapOf(entry.metainfo);
+        entry.channel = FileChannel.open(data, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        reading.close();
+        entry.map.prove(entry.pieces(), Bitfield.none(entry.metainfo.pieces().count()));
+    }
+
+    private PieceMap mapOf(Metainfo metainfo) throws IOException {
+        Hash256 root = metainfo.piecesRoot();
+        return new PieceMap(
+                file(root, "data"),
+                file(root, "map"),
+                file(root, "log"),
+                root,
+                metainfo.pieces().count());
     }
 
     /** A name from outside becomes a file name: no separators and the like, not hidden. */
@@ -103,12 +134,7 @@ final class PartialFiles {
                 Files.deleteIfExists(file(piecesRoot, "log"));
             }
             var entry = new StoreEntry(metainfo, data, channel);
-            var map = new PieceMap(
-                    data,
-                    file(piecesRoot, "map"),
-                    file(piecesRoot, "log"),
-                    piecesRoot,
-                    metainfo.pieces().count());
+            PieceMap map = mapOf(metainfo);
             entry.map = map;
             PieceMap.Found found = map.read();
             entry.verified.or(found.proven().toBitSet());
@@ -118,6 +144,7 @@ final class PartialFiles {
                     piece = found.likely().nextSet(piece + 1)) {
                 if (hasher.isRight(channel, data, metainfo, piece, buffer)) {
                     entry.verified.set(piece);
+                    entry.checked.set(piece);
                     entry.unsyncedBytes += metainfo.pieces().sizeOf(piece);
                 }
             }

@@ -26,7 +26,8 @@ import shoal.codec.swarm.Bitfield;
 
 /**
  * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
- * {@code known} caches the hashes of files anywhere, so that an unchanged file is hashed only once.
+ * {@code known} caches the hashes of files anywhere, so that an unchanged file needs no hashing at the start.
+ * {@link Integrity} checks their pieces when they are used.
  *
  * <p>This class is thread-safe. Every method blocks on disk, so never call one from an event loop.
  */
@@ -48,6 +49,7 @@ public final class ShardStore implements AutoCloseable {
     private final StoreLock lock;
     private final StoreNotes notes;
     private final KnownTorrents torrents;
+    private final Integrity integrity;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
     private volatile long quotaBytes;
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
@@ -67,6 +69,7 @@ public final class ShardStore implements AutoCloseable {
         known = new KnownFiles(root.resolve("known"), shards, () -> hasher);
         notes = new StoreNotes(root);
         torrents = new KnownTorrents(this, root.resolve("torrents"));
+        integrity = new Integrity(this, hasher, notes);
     }
 
     /**
@@ -119,7 +122,7 @@ public final class ShardStore implements AutoCloseable {
         removalListeners.add(listener);
     }
 
-    private boolean isOurs(StoreEntry entry) {
+    boolean isOurs(StoreEntry entry) {
         return entry.map != null || FileWriter.liesIn(shards, entry.path);
     }
 
@@ -150,6 +153,10 @@ public final class ShardStore implements AutoCloseable {
 
     public KnownTorrents torrents() {
         return torrents;
+    }
+
+    public Integrity integrity() {
+        return integrity;
     }
 
     /** The directory of the store. */
@@ -240,11 +247,14 @@ public final class ShardStore implements AutoCloseable {
             }
             KnownFile copy = copies.remove(path);
             if (copy != null && before.equals(copy.fingerprint())) {
-                return registerWhole(copy.metainfo(), path, before);
+                return registerWhole(copy.metainfo(), path, before, false);
             }
         }
+        if (integrity.isDamaged(before)) { // Hashed anew, it would pass for another model of the same name.
+            throw new IOException(path + " is damaged. Replace it with a sound copy.");
+        }
         GgufLength.requireAll(path, before.size());
-        return registerWhole(hasher.hash(path, before), path, before);
+        return registerWhole(hasher.hash(path, before), path, before, true);
     }
 
     /**
@@ -276,7 +286,7 @@ public final class ShardStore implements AutoCloseable {
         Fingerprint before = Fingerprint.of(path);
         Metainfo found = hasher.hash(path, before);
         if (found.infoHash().equals(infoHash)) {
-            registerWhole(found, path, before);
+            registerWhole(found, path, before, true);
         }
     }
 
@@ -292,11 +302,12 @@ public final class ShardStore implements AutoCloseable {
     /**
      * Adopts a file in place whose pieces were all verified at this fingerprint.
      *
+     * @param checked whether this process has done that
      * @throws IOException if it has changed since
      */
-    StoredFile adoptAs(Metainfo metainfo, Path path, Fingerprint verified) throws IOException {
+    StoredFile adoptAs(Metainfo metainfo, Path path, Fingerprint verified, boolean checked) throws IOException {
         verified.requireStill(path);
-        return registerWhole(metainfo, path, verified);
+        return registerWhole(metainfo, path, verified, checked);
     }
 
     /** Whether a file has the right bytes of this piece. */
@@ -313,7 +324,8 @@ public final class ShardStore implements AutoCloseable {
 
     /**
      * Prepares to write a file's pieces. If the content is already here, perhaps with another name and piece length,
-     * that file is returned, and the caller must use it.
+     * that file is returned, and the caller must use it. A damaged file of the store becomes partial again, and one
+     * outside it is left as it is, for a new one.
      *
      * @param wantedBytes how much will be written. That much must be free, and counts against the quota while the file
      *     is {@link #hold held}
@@ -321,6 +333,9 @@ public final class ShardStore implements AutoCloseable {
      */
     public synchronized StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
         StoreEntry entry = entries.get(metainfo.piecesRoot());
+        if (entry != null && entry.isDamagedWhole()) {
+            entry = makeRepairable(entry);
+        }
         if (entry == null || entry.map != null) {
             makeRoom(metainfo.piecesRoot(), wantedBytes, metainfo.name());
         }
@@ -333,6 +348,21 @@ public final class ShardStore implements AutoCloseable {
         names.putIfAbsent(metainfo.infoHash(), entry.metainfo);
         notes.touch(metainfo.piecesRoot());
         return entry.view();
+    }
+
+    private StoreEntry makeRepairable(StoreEntry damaged) throws IOException {
+        StoreEntry repairable = damaged;
+        if (isOurs(damaged) && Files.isWritable(damaged.path)) {
+            synchronized (damaged) {
+                partials.reopen(damaged);
+            }
+        } else {
+            partials.delete(damaged.root());
+            repairable = partials.create(damaged.metainfo);
+            put(repairable);
+        }
+        known.forget(damaged.root());
+        return repairable;
     }
 
     /** {@link #begin(Metainfo, long)} for the whole file. */
@@ -398,6 +428,7 @@ public final class ShardStore implements AutoCloseable {
             entry.map.note(missing.stream().map(i -> pieces[i]).toArray());
             missing.stream().forEach(i -> {
                 entry.verified.set(pieces[i]);
+                entry.checked.set(pieces[i]);
                 entry.unsyncedBytes += metainfo.pieces().sizeOf(pieces[i]);
             });
             entry.notifyAll();
@@ -462,10 +493,11 @@ public final class ShardStore implements AutoCloseable {
         Metainfo named = metainfo.named(String.valueOf(place.getFileName()));
         if (entries.containsKey(named.piecesRoot())) {
             FileWriter.force(place, true);
-            return registerWhole(named, place, Fingerprint.of(place));
+            return registerWhole(named, place, Fingerprint.of(place), true);
         }
         var whole =
                 StoreEntry.whole(named, place, FileChannel.open(place, StandardOpenOption.READ), Fingerprint.of(place));
+        whole.checked.or(whole.verified);
         put(whole);
         beginSettling(whole);
         return whole.view();
@@ -571,6 +603,7 @@ public final class ShardStore implements AutoCloseable {
      */
     public MemorySegment read(Hash256 piecesRoot, long firstBlock, int blockCount) throws IOException {
         StoreEntry entry = unchanged(piecesRoot);
+        check(entry, firstBlock, blockCount);
         synchronized (entry) {
             long size = entry.requireReadable(firstBlock, blockCount);
             return entry.mapped().asSlice(firstBlock * Pieces.BLOCK_SIZE, size);
@@ -586,6 +619,7 @@ public final class ShardStore implements AutoCloseable {
     public void read(Hash256 piecesRoot, long firstBlock, int blockCount, ByteBuffer target) throws IOException {
         StoreEntry entry = unchanged(piecesRoot);
         notes.touch(piecesRoot);
+        check(entry, firstBlock, blockCount);
         ByteBuffer part;
         FileChannel channel;
         synchronized (entry) {
@@ -595,6 +629,28 @@ public final class ShardStore implements AutoCloseable {
             channel = entry.channel;
         }
         FileWriter.readFully(channel, part, firstBlock * Pieces.BLOCK_SIZE, entry.path);
+    }
+
+    /** @throws IOException if one of these bytes is in a missing or damaged piece */
+    void requireIntact(Hash256 piecesRoot, long offset, int size) throws IOException {
+        StoreEntry entry = entry(piecesRoot);
+        long firstBlock = offset / Pieces.BLOCK_SIZE;
+        int blockCount = (int) (Math.ceilDiv(offset + size, Pieces.BLOCK_SIZE) - firstBlock);
+        check(entry, firstBlock, blockCount);
+        synchronized (entry) {
+            entry.requireReadable(firstBlock, blockCount);
+        }
+    }
+
+    /** A peer would take a rotten piece for an attack, and refuse the sound ones too. */
+    private void check(StoreEntry entry, long firstBlock, int blockCount) throws IOException {
+        Pieces shape = entry.metainfo.pieces();
+        synchronized (entry) {
+            entry.requireReadable(firstBlock, blockCount);
+        }
+        var pieces = new BitSet();
+        pieces.set(shape.pieceOfBlock(firstBlock), shape.pieceOfBlock(firstBlock + blockCount - 1) + 1);
+        integrity.check(entry, pieces);
     }
 
     // --------------------------------------------------------------------------------------------- removal
@@ -676,12 +732,17 @@ public final class ShardStore implements AutoCloseable {
         }
         entries.clear();
         names.clear();
+        integrity.close();
         lock.close();
     }
 
     // ----------------------------------------------------------------------------------------------- inside
 
-    private synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
+    synchronized List<StoreEntry> entries() {
+        return List.copyOf(entries.values());
+    }
+
+    synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entries.get(piecesRoot);
         if (entry == null) {
             throw new IOException("no file with pieces root " + piecesRoot.toShortHex() + " is in " + root);
@@ -724,13 +785,13 @@ public final class ShardStore implements AutoCloseable {
             names.values().removeIf(name -> name.piecesRoot().equals(entry.root()));
             known.forget(entry.root());
         }
-        entry.close();
+        integrity.retire(entry);
     }
 
     private synchronized void put(StoreEntry entry) throws IOException {
         StoreEntry old = entries.put(entry.metainfo.piecesRoot(), entry);
         if (old != null) {
-            old.close();
+            integrity.retire(old);
         }
         if (old != null && old.map != null) {
             rename(old.metainfo, entry.metainfo);
@@ -743,10 +804,12 @@ public final class ShardStore implements AutoCloseable {
         names.replaceAll((_, name) -> name.equals(before) ? now : name);
     }
 
-    private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, Fingerprint hashed) throws IOException {
+    /** @param checked whether it was this process that hashed the file */
+    private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, Fingerprint hashed, boolean checked)
+            throws IOException {
         StoreEntry there = entries.get(metainfo.piecesRoot());
         if (there != null && there.map == null) {
-            if (!there.isUnchanged()) {
+            if (!there.isUnchanged() || checked && there.isDamagedWhole()) {
                 forget(there);
             } else if (isOurs(there) || !FileWriter.liesIn(shards, path)) {
                 names.put(metainfo.infoHash(), metainfo);
@@ -755,6 +818,9 @@ public final class ShardStore implements AutoCloseable {
             }
         }
         var entry = StoreEntry.whole(metainfo, path, FileChannel.open(path, StandardOpenOption.READ), hashed);
+        if (checked) {
+            entry.checked.or(entry.verified);
+        }
         put(entry);
         if (there != null && there.map != null) {
             partials.delete(metainfo.piecesRoot());

@@ -18,7 +18,20 @@ import shoal.codec.swarm.Bitfield;
  */
 final class StoreEntry {
     volatile Metainfo metainfo;
+    /** The pieces that had their hashes when some process last looked. */
     final BitSet verified = new BitSet();
+
+    /** Those of them that this process has hashed. */
+    final BitSet checked = new BitSet();
+
+    /** The pieces that this process computes with, here or not, and those of them that the present pass of checks has not reached. */
+    final BitSet used = new BitSet();
+
+    final BitSet due = new BitSet();
+
+    /** As {@link Damage#usedAs}. */
+    volatile Hash256 usedAs;
+
     Path path;
     FileChannel channel;
 
@@ -47,6 +60,7 @@ final class StoreEntry {
         this.metainfo = metainfo;
         this.path = path;
         this.channel = channel;
+        usedAs = metainfo.piecesRoot();
     }
 
     /** A whole file, as it looked when it was hashed. */
@@ -62,7 +76,16 @@ final class StoreEntry {
     }
 
     Bitfield pieces() {
-        return Bitfield.of(verified, metainfo.pieces().count());
+        return asPieces(verified);
+    }
+
+    Bitfield asPieces(BitSet some) {
+        return Bitfield.of(some, metainfo.pieces().count());
+    }
+
+    /** Whether it was complete, and has lost pieces where it lies. */
+    synchronized boolean isDamagedWhole() {
+        return map == null && verified.nextClearBit(0) < metainfo.pieces().count();
     }
 
     StoredFile view() {
@@ -155,12 +178,20 @@ final class StoreEntry {
         }
     }
 
-    synchronized void close() throws IOException {
+    /** Nothing is written to the file any more, but it can still be read. */
+    synchronized void abandon() throws IOException {
         closed = true;
         notifyAll();
-        channel.close();
         if (map != null) {
             map.close();
+        }
+    }
+
+    synchronized void close() throws IOException {
+        try {
+            abandon();
+        } finally {
+            channel.close();
         }
     }
 }

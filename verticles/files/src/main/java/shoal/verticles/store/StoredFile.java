@@ -31,6 +31,11 @@ public record StoredFile(Path path, Metainfo metainfo, Bitfield verified) {
         return isLoan(metainfo.name());
     }
 
+    /** @param name the same content, perhaps under another name */
+    public StoredFile named(Metainfo name) {
+        return new StoredFile(path, name, verified);
+    }
+
     /** A provisional file is never whole: it has to be confirmed first. */
     public boolean isWhole() {
         return verified.isFull() && !metainfo.isProvisional();

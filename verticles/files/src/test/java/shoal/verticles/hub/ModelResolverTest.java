@@ -84,6 +84,56 @@ class ModelResolverTest {
     }
 
     @Test
+    void asksForAFileAboveFiftyGigabytesInBoundedRanges() throws IOException {
+        long size = 465_000_000_000L;
+        var address = new HubAddress(LocalHub.REPOSITORY, "main", "", "");
+        publish("m.gguf", 10);
+        hub.fault = exchange -> LocalHub.isDownload(exchange) && LocalHub.status(exchange, 400, "X", "");
+        var client = new HubClient(
+                new HubSettings(environment),
+                address,
+                new ResolveListener() {
+                    @Override
+                    public void note(String line) {}
+
+                    @Override
+                    public void progress(String name, long done, long total) {}
+                },
+                pauses::add);
+        var file = new HubFile("m.gguf", size, "0".repeat(40), "0".repeat(64), "");
+        IOException refusal =
+                assertThrows(IOException.class, () -> client.download(hub.commit(), file, directory.resolve("part")));
+        assertEquals(List.of(new LocalHub.Request("/lfs/m.gguf", "bytes=0-8589934591", "")), hub.downloads());
+        assertTrue(refusal.getMessage().contains("'hf download owner/model m.gguf'"), refusal::getMessage);
+    }
+
+    @Test
+    void goesOnRangeByRangeWhereTheServerRefusesAWholeFile() throws IOException {
+        byte[] bytes = publish("m.gguf", 2_500_001);
+        hub.fault = exchange -> {
+            String range = String.valueOf(exchange.getRequestHeaders().getFirst("Range"));
+            if (!LocalHub.isDownload(exchange) || !range.matches("bytes=\\d+-\\d+")) {
+                return LocalHub.isDownload(exchange) && LocalHub.status(exchange, 400, "X", "");
+            }
+            int first = Integer.parseInt(range.split("[=-]", -1)[1]);
+            int count = Math.min(500_000, bytes.length - first); // A server may send less than was asked for.
+            exchange.getResponseHeaders()
+                    .set("Content-Range", "bytes " + first + "-" + (first + count - 1) + "/" + bytes.length);
+            exchange.sendResponseHeaders(206, count);
+            exchange.getResponseBody().write(bytes, first, count);
+            return true;
+        };
+        assertArrayEquals(bytes, Files.readAllBytes(resolve(NAME)));
+        assertEquals(List.of(), pauses);
+        assertEquals(
+                2,
+                hub.requests.stream()
+                        .filter(request -> request.path().contains("/resolve/"))
+                        .count(),
+                "the ranges reuse the signed address");
+    }
+
+    @Test
     void saysWhatIsNotThere() {
         publish("m-Q4_K_M.gguf", 10);
         publish("m-Q8_0-00001-of-00002.gguf", 10);

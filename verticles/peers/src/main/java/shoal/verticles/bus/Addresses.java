@@ -65,6 +65,9 @@ public final class Addresses {
     /** The piece server no longer seeds a whole file, or not under this name. */
     public static final Topic<Local.FileStored> FILE_GONE = new Topic<>("local.file-gone");
 
+    /** The scrubber publishes it; whatever serves the file or computes with it listens. */
+    public static final Topic<Local.FileDamaged> FILE_DAMAGED = new Topic<>("local.file-damaged");
+
     /** The piece server answers when the upload limits allow it. */
     public static final Ask<Local.AskUpload, Local.UploadTurn> ASK_UPLOAD = new Ask<>("local.ask-upload");
 

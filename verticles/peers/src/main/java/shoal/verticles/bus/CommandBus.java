@@ -8,14 +8,23 @@ import io.vertx.core.eventbus.ReplyException;
 import io.vertx.core.eventbus.ReplyFailure;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Envelope;
+import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.Frame;
 
 /** The event bus as Shoal uses it: bounded JSON text between machines, records within one. */
 public final class CommandBus {
+    private static final Logger LOG = LoggerFactory.getLogger(CommandBus.class);
+
     /** What leaves the process by bus is small; prompts and token lists go by QUIC. */
     public static final int MAX_ENVELOPE_BYTES = Frame.Envelope.MAX_BYTES;
 
@@ -99,6 +108,20 @@ public final class CommandBus {
         return vertx.eventBus()
                 .<String>consumer(Addresses.BROADCAST, message -> handler.accept(message.body()))
                 .completion();
+    }
+
+    /** Hears the broadcasts of one kind, with their senders. */
+    public <C extends Command> void onNews(Class<C> kind, BiConsumer<NodeId, C> handler) {
+        onBroadcast(text -> {
+            try {
+                Envelope.Request said = EnvelopeCodec.readRequest(text);
+                if (kind.isInstance(said.command())) {
+                    handler.accept(NodeId.parse(said.from()), kind.cast(said.command()));
+                }
+            } catch (EnvelopeCodec.BadRequestException | MalformedException bad) {
+                LOG.debug("a broadcast was passed over: {}", bad.getMessage());
+            }
+        });
     }
 
     private static void requireSmall(String envelope) {

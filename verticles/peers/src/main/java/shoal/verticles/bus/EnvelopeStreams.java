@@ -149,6 +149,7 @@ public final class EnvelopeStreams extends VerticleBase {
             Envelope.Request said = EnvelopeCodec.readRequest(json);
             boolean isNews = said.command() instanceof Command.NodeReady
                     || said.command() instanceof Command.ShardLoaded
+                    || said.command() instanceof Command.ShardDamaged
                     || said.command() instanceof Command.ShardProgress;
             return isNews && said.to() == null && said.from().equals(peer.id().toHex());
         } catch (EnvelopeCodec.BadRequestException bad) {

@@ -166,6 +166,14 @@ public sealed interface Local {
      */
     record FetchBegun(Hash256 wanted, Hash256 piecesRoot) implements Local {}
 
+    /**
+     * Pieces of a stored file do not have their hashes, and the store has given them up.
+     *
+     * @param usedAs the pieces root under which it is loaded: its own, or that of its split set
+     * @param wasInUse whether this process may have computed with them
+     */
+    record FileDamaged(Metainfo file, Path path, Hash256 usedAs, boolean wasInUse) implements Local {}
+
     /** A fetch is ready for pieces from torrent clients and tabs. @param file as the store has it */
     record FetchOpened(Metainfo file, ForeignSources sources) implements Local {}
 
@@ -277,7 +285,9 @@ public sealed interface Local {
     /** The stage runs. */
     record StageOpened(LayerRange layers, long memoryBytes, String kernels) implements Local {}
 
-    record CloseStage(LayerRange layers, Hash256 piecesRoot) implements Local {}
+    /** @param damage if its weights are damaged, what the answers that ran on it are told */
+    record CloseStage(
+            LayerRange layers, Hash256 piecesRoot, @Nullable String damage) implements Local {}
 
     record AskLoaded() implements Local {}
 

@@ -52,6 +52,7 @@ public final class AuditVerticle extends VerticleBase {
     public Future<?> start() {
         auditor = new Auditor(vertx, bus, profile, store, endpoint.identity(), aroundKernels);
         endpoint.onStream(StreamKind.AUDIT, this::serve);
+        bus.listen(Addresses.FILE_DAMAGED, _ -> auditor.close()); // The next audit opens its layers anew.
         bus.answerLocally(Addresses.RECOMPUTE, wish -> auditor.recompute(wish, true));
         return Future.succeededFuture();
     }

@@ -131,7 +131,7 @@ public final class CommandVerticle extends VerticleBase {
             case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
             case Command.ShareExperts order -> bus.ask(Addresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate);
-            case Command.ShardLoaded _, Command.ShardProgress _, Command.NodeReady _ ->
+            case Command.ShardLoaded _, Command.ShardProgress _, Command.ShardDamaged _, Command.NodeReady _ ->
                 Future.failedFuture(
                         new IllegalArgumentException(command.name() + " is told to all, not asked of one."));
         };

@@ -83,8 +83,7 @@ final class AuditedAnswer {
         long session;
         SamplingState next = SamplingState.START;
 
-        @Nullable
-        PipelineCheck check;
+        @Nullable PipelineCheck check;
 
         Future<?> checking = Future.succeededFuture();
         boolean hasMoved;

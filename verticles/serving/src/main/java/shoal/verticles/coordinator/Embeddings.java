@@ -51,6 +51,13 @@ final class Embeddings {
         return waiting.size();
     }
 
+    void failAll(ErrorCode code, String message) {
+        for (long request : List.copyOf(waiting.keySet())) {
+            carryOut(new Effect.Fail(request, code, message));
+            driver.feed(new Input.Cancel(request));
+        }
+    }
+
     void close(ErrorCode code, String message) {
         driver.stop();
         List.copyOf(waiting.keySet()).forEach(request -> carryOut(new Effect.Fail(request, code, message)));

@@ -210,8 +210,7 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model is served here. */
-    @Nullable
-    Served served(Model model) {
+    @Nullable Served served(Model model) {
         return models.get(model.name());
     }
 
@@ -484,8 +483,7 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable
-    Embeddings embeddings(Model model) {
+    @Nullable Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }

@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,6 +104,11 @@ final class Groups {
     /** The groups as of the last round. */
     List<Formed> formed() {
         return formed;
+    }
+
+    boolean hasHelper(NodeId node) {
+        return Stream.concat(ordered.stream(), formed.stream().map(Formed::group))
+                .anyMatch(group -> group.rankOf(node) > 0);
     }
 
     /** Repeats the orders, and so has the nodes report. The future never fails. */

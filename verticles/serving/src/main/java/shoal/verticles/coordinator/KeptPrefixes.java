@@ -193,12 +193,10 @@ final class KeptPrefixes {
         }
     }
 
-    /** A stage has lied. The later stages computed from its results, so no node's kept prefixes can be believed. */
+    /** A stage has computed wrongly. The later stages computed from its results, so no node's kept prefixes can be believed. */
     void purge() {
         unread.clear();
-        if (stages != null) {
-            stages.purge(model);
-        }
+        PipelinePrefixes.purge(peers, model);
     }
 
     void failed(long session) {

@@ -11,12 +11,9 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
-import shoal.codec.command.Envelope;
-import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Standing;
@@ -51,20 +48,12 @@ final class Loading {
 
     /** Hears nodes tell of layers that they have already. */
     void start() {
-        bus.onBroadcast(text -> {
-            try {
-                Envelope.Request said = EnvelopeCodec.readRequest(text);
-                if (said.command() instanceof Command.ShardProgress progress
-                        && progress.layersReady() != null
-                        && progress.layersReady() > 0) {
-                    var begun = new Standing.Spare(NodeId.parse(said.from()), progress.shardId());
-                    Runnable awaited = firstLayers.remove(begun);
-                    if (awaited != null) {
-                        awaited.run();
-                    }
+        bus.onNews(Command.ShardProgress.class, (node, progress) -> {
+            if (progress.layersReady() != null && progress.layersReady() > 0) {
+                Runnable awaited = firstLayers.remove(new Standing.Spare(node, progress.shardId()));
+                if (awaited != null) {
+                    awaited.run();
                 }
-            } catch (EnvelopeCodec.BadRequestException | MalformedException bad) {
-                LOG.debug("a broadcast was passed over: {}", bad.getMessage());
             }
         });
     }

@@ -19,8 +19,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.command.Envelope;
-import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.Availability;
@@ -69,16 +67,7 @@ final class Members {
     }
 
     void start() {
-        bus.onBroadcast(text -> {
-            try {
-                Envelope.Request said = EnvelopeCodec.readRequest(text);
-                if (said.command() instanceof Command.NodeReady) {
-                    ask(NodeId.parse(said.from()), "said that it is up");
-                }
-            } catch (EnvelopeCodec.BadRequestException | shoal.codec.base.MalformedException bad) {
-                LOG.debug("a broadcast was passed over: {}", bad.getMessage());
-            }
-        });
+        bus.onNews(Command.NodeReady.class, (node, _) -> ask(node, "said that it is up"));
         look();
         vertx.setPeriodic(LATER_LOOK_MILLIS, _ -> look());
     }

@@ -176,12 +176,16 @@ final class PipelinePrefixes {
                         STAGE_FINDS)));
     }
 
-    void purge(Hash256 model) {
+    static void purge(Peers peers, Hash256 model) {
         peers.connected()
                 .onSuccess(connected -> connected.stream()
                         .filter(node -> node.role() == Role.NODE)
-                        .forEach(node ->
-                                ask(node.id(), new PrefixMessage.Purge(model), PrefixMessage.Done.class, FILE_WORK)));
+                        .forEach(node -> ask(
+                                peers,
+                                node.id(),
+                                new PrefixMessage.Purge(model),
+                                PrefixMessage.Done.class,
+                                FILE_WORK)));
     }
 
     /** Each node logs it if it cannot. */
@@ -196,6 +200,11 @@ final class PipelinePrefixes {
 
     private <A extends PrefixMessage> Future<A> ask(
             NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
+        return ask(peers, node, question, answer, timeout);
+    }
+
+    private static <A extends PrefixMessage> Future<A> ask(
+            Peers peers, NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
         return peers.connect(node)
                 .compose(peer -> peer.has(Feature.PREFIXES)
                         ? peer.ask(StreamKind.PREFIX, question.toFrame(), timeout)

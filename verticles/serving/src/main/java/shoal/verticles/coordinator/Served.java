@@ -62,6 +62,7 @@ final class Served {
     private final KeptPrefixes prefixes;
     private final @Nullable Embeddings embeddings;
     private final PagingStages paging;
+    private final Set<NodeId> everUsed = new HashSet<>();
     private Map<NodeId, FrameStream> ways = Map.of();
     private List<String> orders = List.of();
     private List<@Nullable Contact> spares = List.of();
@@ -112,8 +113,7 @@ final class Served {
         IntFunction<ActivationType> activations(Model model);
 
         /** Returns null if there is no draft model. */
-        @Nullable
-        DraftModel draft();
+        @Nullable DraftModel draft();
 
         Tracer tracer();
 
@@ -204,8 +204,7 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable
-    Embeddings embeddings() {
+    @Nullable Embeddings embeddings() {
         return embeddings;
     }
 
@@ -452,6 +451,7 @@ final class Served {
 
     private void begin(Pipeline now, List<Result.TaskAccepted> accepted, boolean tried) {
         joined = true;
+        everUsed.addAll(now.nodes());
         var routed =
                 new StageRoute(number, now, wires::trusts, accepted.getLast().runsAhead(), this::send);
         route = routed;
@@ -620,7 +620,32 @@ final class Served {
     }
 
     void hear(Frame.StageFailed failure) {
-        driver.feed(new Input.Failed(failure));
+        if (failure.code() == ErrorCode.DAMAGED) {
+            discardAll(failure.message());
+        } else {
+            driver.feed(new Input.Failed(failure));
+        }
+    }
+
+    boolean hasRunOn(NodeId node) {
+        return everUsed.contains(node);
+    }
+
+    /** Damaged weights have computed here. Any answer may share a prefix with one that used them, so all end, and nothing is kept. */
+    void discardAll(String message) {
+        for (long session : List.copyOf(running.keySet())) {
+            try {
+                tellFailed(session, ErrorCode.DAMAGED, message);
+            } catch (RuntimeException fault) {
+                LOG.error("a client was not told of its answer's end", fault);
+            }
+            cancel(session);
+        }
+        if (embeddings != null) {
+            embeddings.failAll(ErrorCode.DAMAGED, message);
+        }
+        dropKept();
+        purgePrefixes();
     }
 
     /** Fails the generations that still run, and lets all stages drop what they hold. */

@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
@@ -52,6 +53,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     private final Vertx vertx;
     private final Context context;
+    private final Peers endpoint;
     private final CommandBus bus;
     private final Commands commands;
     private final ModelFinder finder;
@@ -79,6 +81,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     UpkeepDriver(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, Commands commands) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
+        this.endpoint = endpoint;
         this.bus = bus;
         this.commands = commands;
         Profile.Coordinator wishes = profile.coordinator();
@@ -113,6 +116,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         loading.start();
         vertx.setPeriodic(GROUPS_MILLIS, _ -> groups.review());
         bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
+        bus.onNews(Command.ShardDamaged.class, this::damaged);
     }
 
     void stop() {
@@ -185,20 +189,17 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable
-    Model model() {
+    @Nullable Model model() {
         return model;
     }
 
     /** As {@link Upkeep#ready}. */
-    @Nullable
-    Pipeline pipeline() {
+    @Nullable Pipeline pipeline() {
         return pipelineOf(upkeep.ready());
     }
 
     /** As {@link Upkeep#accepting}. */
-    @Nullable
-    Pipeline accepting() {
+    @Nullable Pipeline accepting() {
         return pipelineOf(upkeep.accepting());
     }
 
@@ -306,6 +307,28 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         expertOrders.forget(node);
         commands.lost(node);
         groups.review();
+    }
+
+    /** A node that has dropped its layers counts as one that has left and come again. */
+    private void damaged(NodeId node, Command.ShardDamaged news) {
+        Model known = model;
+        if (known == null
+                || known.manifest().shards().stream()
+                        .noneMatch(shard -> shard.piecesRoot().equals(news.piecesRoot()))) {
+            return;
+        }
+        PipelinePrefixes.purge(endpoint, known.manifest().modelRoot());
+        Result.Capabilities member = members.get(node);
+        if (!news.used() || member == null) {
+            return;
+        }
+        Served served = generations.served(known);
+        if (served != null
+                && (served.hasRunOn(node) || groups.hasHelper(node) || expertOrders.isHolder(known, member))) {
+            served.discardAll(Command.ShardDamaged.apology(news.file(), node));
+        }
+        lost(node, news.file() + " is damaged there");
+        members.ask(node, "repairs " + news.file());
     }
 
     @Override

@@ -19,7 +19,9 @@ import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.FrameStream;
@@ -58,6 +60,7 @@ public final class GroupVerticle extends VerticleBase {
         around = new Surroundings(context, peers, bus, store, host, port);
         peers.onStream(StreamKind.GROUP, this::serve);
         peers.onPeerLost(this::lost);
+        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
         vertx.setPeriodic(TEND_MILLIS, _ -> memberships.values().forEach(Membership::tend));
         return Future.succeededFuture();
     }
@@ -77,6 +80,19 @@ public final class GroupVerticle extends VerticleBase {
             if (membership instanceof Helping helping && group.leader().equals(peer.id())) {
                 helping.leave();
             }
+        });
+    }
+
+    /** A helper joins again at the next orders, and fetches the rows that it has lost. */
+    private void damaged(Local.FileDamaged news) {
+        memberships.entrySet().removeIf(each -> {
+            boolean over = news.wasInUse()
+                    && each.getValue() instanceof Helping
+                    && each.getKey().file().equals(news.usedAs());
+            if (over) {
+                each.getValue().end();
+            }
+            return over;
         });
     }
 

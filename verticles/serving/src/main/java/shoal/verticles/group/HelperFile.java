@@ -29,6 +29,7 @@ import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
+import shoal.verticles.parts.PartCheck;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -63,7 +64,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         this.rank = rank;
         this.kernels = kernels;
         this.unwanted = unwanted;
-        if (stored().filter(StoredFile::isWhole).isEmpty()) {
+        if (checked(new Local.Part.Header()).filter(StoredFile::isWhole).isEmpty()) {
             fetch(new Local.Part.Header());
         }
         file = ModelFile.openSparse(
@@ -81,6 +82,16 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
 
     private Optional<StoredFile> stored() {
         return around.store().find(group.file());
+    }
+
+    private Optional<StoredFile> checked(Local.Part part) {
+        try {
+            return stored().isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(PartCheck.beforeUse(around.store(), group.file(), part));
+        } catch (IOException failure) {
+            throw new UncheckedIOException(failure.getMessage(), failure);
+        }
     }
 
     private void fetchRows() {
@@ -149,7 +160,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
             noted.addAll(ranges);
             return;
         }
-        StoredFile here = stored().orElse(null);
+        StoredFile here = checked(new Local.Part.Ranges(ranges)).orElse(null);
         if (here == null || !ranges.stream().allMatch(range -> here.holds(range.offset(), range.size()))) {
             fetch(new Local.Part.Ranges(ranges));
         }

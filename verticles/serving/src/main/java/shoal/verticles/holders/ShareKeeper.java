@@ -29,6 +29,7 @@ import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderNetwork;
 import shoal.verticles.experts.HolderSource;
 import shoal.verticles.experts.NodeExperts;
+import shoal.verticles.parts.PartCheck;
 import shoal.verticles.store.StoredFile;
 
 /** Brings the experts that this node is to have of one file to its disk and its memory. Its methods block, and run one at a time. */
@@ -45,6 +46,7 @@ final class ShareKeeper {
     private final Map<HeldStage, Pins> pinned = new HashMap<>();
     private @Nullable LayerRange layers;
     private @Nullable HolderStage holder;
+    private int losses;
     private volatile boolean fetching;
     private volatile boolean troubled;
     private volatile long retryNanos = System.nanoTime();
@@ -63,9 +65,14 @@ final class ShareKeeper {
     void tend() {
         try {
             Command.ShareExperts order = node.orderFor(root);
+            int lossesNow = network.store().integrity().losses();
             StoredFile file = network.store().find(root).orElse(null);
-            if (file == null) {
+            if (file == null || lossesNow != losses) {
                 fetched.clear();
+            }
+            if (lossesNow != losses) {
+                losses = lossesNow;
+                close();
             }
             ExpertShare share = node.shareOf(root);
             boolean holds = order != null && !order.computes() && !share.isEmpty();
@@ -75,7 +82,7 @@ final class ShareKeeper {
             if (isDue()) {
                 fetchNext(file, order, holds);
             }
-            if (holds && holder == null && file != null && isDue(file)) {
+            if (holds && holder == null && file != null && isDue(file) && isSound(file)) {
                 holder = HolderStage.open(node, file, layersOf(file));
                 network.store().hold(root, HOLDER);
                 LOG.info(
@@ -89,6 +96,20 @@ final class ShareKeeper {
         } catch (IOException | RuntimeException failure) {
             fail(failure);
         }
+    }
+
+    /** If it is not, its parts are fetched again. */
+    private boolean isSound(StoredFile file) throws IOException {
+        boolean sound = PartCheck.beforeUse(network.store(), root, new Local.Part.Header())
+                        .verified()
+                        .containsAll(file.verified())
+                && PartCheck.beforeUse(network.store(), root, new Local.Part.Layers(layersOf(file)))
+                        .verified()
+                        .containsAll(file.verified());
+        if (!sound) {
+            fetched.clear();
+        }
+        return sound;
     }
 
     private boolean isDue() {

@@ -60,6 +60,7 @@ final class IdleSlices {
     void workEnds() {
         working--;
         workedNanos = System.nanoTime();
+        host.worked();
     }
 
     private void look() {

@@ -125,6 +125,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         .onSuccess(_ -> slices.opened())
                         .onFailure(this::endIfLost)
                         .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
+        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
         bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
         bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);
         var sharing = new StageSharing(compute, host);
@@ -374,6 +375,9 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private Future<Boolean> closeStage(Local.CloseStage wish) {
         Stage closing = host.find(wish.piecesRoot(), wish.layers());
+        if (wish.damage() != null) {
+            tellDamaged(member -> member.stage().stage() == closing, wish.damage());
+        }
         dropUsersOf(closing, "node " + endpoint.nodeId().toShortHex() + " has dropped layers " + wish.layers());
         return compute.run(() -> {
             if (closing != null) {
@@ -381,6 +385,29 @@ public final class InferenceStageVerticle extends VerticleBase {
             }
             return host.close(wish.piecesRoot(), wish.layers());
         });
+    }
+
+    /** Closing the stages takes a moment, in which an answer could end as if it were right. */
+    private void damaged(Local.FileDamaged news) {
+        if (news.wasInUse()) {
+            tellDamaged(
+                    member -> member.task().infoHash().equals(news.usedAs()),
+                    Command.ShardDamaged.apology(news.file().name(), endpoint.nodeId()));
+        }
+    }
+
+    /** It comes before the stage's loss, on the same stream, so that no spare goes on with a wrong answer. */
+    private void tellDamaged(Predicate<Member> damaged, String message) {
+        members.values().stream()
+                .filter(damaged)
+                .forEach(member -> member.coordinator()
+                        .send(new Frame.StageFailed(
+                                member.task().pipeline(),
+                                member.task().epoch(),
+                                0,
+                                List.of(),
+                                ErrorCode.DAMAGED,
+                                message)));
     }
 
     private void dropSessionsOf(PeerConnection lost) {

@@ -52,6 +52,8 @@ public final class StageHost implements AutoCloseable {
     /** It is short, because a request may come that waits for a stage. */
     private static final long SETTLING_NANOS = 50_000_000;
 
+    private static final long IDLE_NANOS = 10_000_000_000L;
+
     private final Kernels kernels;
     private final String kernelsName;
     private final String order;
@@ -78,6 +80,7 @@ public final class StageHost implements AutoCloseable {
     private volatile List<Open> arriving = List.of();
 
     private volatile long helpedNanos = System.nanoTime();
+    private volatile long workedNanos = System.nanoTime();
     private long reservedBytes; // of stages that are being opened
     private boolean closed;
 
@@ -236,6 +239,17 @@ public final class StageHost implements AutoCloseable {
     /** The node has just computed rows for another node's stage. */
     public void helped() {
         helpedNanos = System.nanoTime();
+    }
+
+    /** The node has just computed for one of its own stages. */
+    void worked() {
+        workedNanos = System.nanoTime();
+    }
+
+    /** Whether the node has computed nothing for some seconds. It does not block. */
+    public boolean isIdle() {
+        long now = System.nanoTime();
+        return now - workedNanos > IDLE_NANOS && now - helpedNanos > IDLE_NANOS;
     }
 
     long helpedNanos() {

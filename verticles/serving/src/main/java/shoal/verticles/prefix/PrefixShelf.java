@@ -19,6 +19,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
@@ -284,10 +285,10 @@ public final class PrefixShelf {
         makeRoom(0);
     }
 
-    /** Deletes the automatic prefixes of a model. */
-    synchronized void purge(Hash256 model) throws IOException {
+    /** Deletes the automatic prefixes of some models. */
+    synchronized void purge(Predicate<Hash256> model) throws IOException {
         for (Entry entry : entries()) {
-            if (!entry.isMade() && entry.header().kind().model().equals(model)) {
+            if (!entry.isMade() && model.test(entry.header().kind().model())) {
                 Files.deleteIfExists(entry.path());
             }
         }

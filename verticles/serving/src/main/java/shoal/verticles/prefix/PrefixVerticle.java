@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.SequenceMemory;
@@ -84,6 +85,8 @@ public final class PrefixVerticle extends VerticleBase {
         readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
+        // They may stem from an earlier run, in which nobody noticed the damage.
+        bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
         return onReader(shelf::tidy).recover(failure -> {
             LOG.warn("kept prefixes cannot be listed: {}", failure.toString());
             return Future.succeededFuture();
@@ -113,7 +116,7 @@ public final class PrefixVerticle extends VerticleBase {
         return switch (question) {
             case PrefixMessage.Find find -> readers.executeBlocking(() -> find(find.subject()), false);
             case PrefixMessage.Lend lend -> lend(lend);
-            case PrefixMessage.Purge purge -> purge(purge.model());
+            case PrefixMessage.Purge purge -> purge(purge.model()::equals);
             case PrefixMessage.Return back -> endLoan(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
                 sessions(restore.place(), coordinator)
@@ -146,7 +149,7 @@ public final class PrefixVerticle extends VerticleBase {
     }
 
     /** It runs behind the writes that are under way, so that these are deleted too. */
-    private Future<PrefixMessage.Done> purge(Hash256 model) {
+    private Future<PrefixMessage.Done> purge(Predicate<Hash256> model) {
         return writer.executeBlocking(
                 () -> {
                     shelf.purge(model);

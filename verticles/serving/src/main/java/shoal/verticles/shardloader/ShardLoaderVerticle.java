@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,6 +47,7 @@ import shoal.verticles.bus.Milestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.parts.PartCheck;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LookIn;
@@ -72,6 +74,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** What is told to the DHT of what is loaded. */
     private final Map<Loaded, Hash256> announced = new HashMap<>();
 
+    /** Completes when no stage of a damaged file is open any more. */
+    private Future<?> dropping = Future.succeededFuture();
+
     /** Layers of a file. */
     private record Loaded(Hash256 piecesRoot, LayerRange layers) {}
 
@@ -97,6 +102,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         bus.listen(Addresses.FETCH_PROGRESS, this::progress);
         vertx.setPeriodic(PROGRESS_MILLIS, _ -> coming.values().forEach(this::tellProgress));
         bus.answerLocally(Addresses.UNLOAD_SHARD, this::unload);
+        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
         return Future.succeededFuture();
     }
 
@@ -115,7 +121,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             return Future.failedFuture(
                     new CommandException("Shard " + command.shardId() + " is not one of 0.." + (total - 1) + "."));
         }
-        Future<Result.ShardReady> started = bus.ask(Addresses.LOADED, new Local.AskLoaded())
+        Future<Result.ShardReady> started = dropping.transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
                 .compose(loaded -> {
                     Local.LoadedShard known = find(loaded, command);
                     return known == null
@@ -207,6 +213,20 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** Opens the shard's file, or that of the model with at least the layers that are wanted; if it is not here, while it comes. */
     private Future<Result.ShardReady> bring(Command.LoadShard command) {
+        int losses = store.integrity().losses();
+        return findOrFetch(command)
+                .compose(ready -> store.integrity().losses() == losses
+                        ? Future.succeededFuture(ready)
+                        // The damage may have been found before these layers were open, and so could be dropped.
+                        : drop(
+                                        shard -> shard.layers().equals(ready.layers())
+                                                && Integer.valueOf(ready.shardId())
+                                                        .equals(shard.shardId()),
+                                        fileName(command))
+                                .compose(_ -> bring(command)));
+    }
+
+    private Future<Result.ShardReady> findOrFetch(Command.LoadShard command) {
         String name = fileName(command);
         return vertx.executeBlocking(() -> onDisk(command, name)).compose(here -> {
             if (here != null) {
@@ -243,7 +263,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
         Context context = vertx.getOrCreateContext();
         var shard =
                 new ComingShard(command, hash, name, () -> context.runOnContext(_ -> tellUsable(command.shardId())));
-        LayerRange layers = command.layers();
         LOG.info("[LOAD_SHARD] Fetching shard {} (hash: {})", command.shardId(), shard.hash);
         coming.put(command.shardId(), shard);
         Promise<Result.ShardReady> ready = Promise.promise();
@@ -252,8 +271,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 ready.tryFail(failure);
             }
         });
-        Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(layers);
-        var wish = new Local.FetchFile(shard.hash, shard.name, List.of(), part, command.size(), null, strangers);
+        var wish = new Local.FetchFile(
+                shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers);
         bus.ask(Addresses.FETCH, wish)
                 .onSuccess(_ -> {
                     shard.meter.whole();
@@ -338,14 +357,23 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     ? file.metainfo().name().equals(name)
                     : file.piecesRoot().equals(hash)
                             || file.metainfo().infoHash().hash().equals(hash);
-            if (wanted && (file.isWhole() || holds(file, command.layers()))) {
-                return file;
+            if (wanted) {
+                StoredFile sound = PartCheck.beforeUse(store, file.piecesRoot(), partOf(command))
+                        .named(file.metainfo());
+                if (sound.isWhole() || holds(sound, command.layers())) {
+                    return sound;
+                }
             }
         }
         return hash == null
                 ? null
                 : new LookIn(store, profile.store().lookInPaths(), ModelLibraries.allowedBy(profile))
                         .joinedSet(name, hash);
+    }
+
+    private static Local.Part partOf(Command.LoadShard command) {
+        LayerRange layers = command.layers();
+        return layers == null ? new Local.Part.Whole() : new Local.Part.Layers(layers);
     }
 
     /** Whether a sparse file has all that these layers need. */
@@ -424,7 +452,12 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** Its layers are open, and all of the file is here: this is broadcast. */
     private Future<Result.ShardReady> readyOf(Command.LoadShard command, StoredFile file, Local.StageOpened opened) {
-        return vertx.executeBlocking(() -> readHeader(command, file.path(), file::holds, file.piecesRoot()))
+        return vertx.executeBlocking(() -> {
+                    if (command.layers() == null) { // Only now is it known that a whole file is computed with.
+                        store.integrity().use(file.piecesRoot(), file.verified());
+                    }
+                    return readHeader(command, file.path(), file::holds, file.piecesRoot());
+                })
                 .map(header -> {
                     LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED ✓✓✓", command.shardId());
                     LOG.info("[SHARD]   Path: {}", file.path());
@@ -523,12 +556,38 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
     }
 
+    /** Drops the layers that may have computed with a damaged file, and tells the coordinators, which have them loaded again. */
+    private void damaged(Local.FileDamaged news) {
+        Future<?> closed = news.wasInUse()
+                ? drop(
+                        shard -> shard.piecesRoot().equals(news.usedAs()),
+                        news.file().name())
+                : Future.succeededFuture();
+        closed.onComplete(_ ->
+                broadcast(new Command.ShardDamaged(news.usedAs(), news.file().name(), news.wasInUse())));
+    }
+
+    private Future<?> drop(Predicate<Local.LoadedShard> damaged, String file) {
+        String why = Command.ShardDamaged.apology(file, endpoint.nodeId());
+        dropping = dropping.transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
+                .compose(loaded -> Future.join(loaded.shards().stream()
+                        .filter(damaged)
+                        .map(shard -> bus.ask(
+                                        Addresses.CLOSE_STAGE,
+                                        new Local.CloseStage(shard.layers(), shard.piecesRoot(), why))
+                                .onSuccess(_ -> dropped(shard)))
+                        .toList()));
+        return dropping;
+    }
+
     private Future<Result.ShardDropped> unload(Command.UnloadShard command) {
         return bus.ask(Addresses.LOADED, new Local.AskLoaded()).compose(loaded -> {
             var closing = new ArrayList<Future<?>>();
             for (Local.LoadedShard shard : loaded.shards()) {
                 if (isMeant(command, shard)) {
-                    closing.add(bus.ask(Addresses.CLOSE_STAGE, new Local.CloseStage(shard.layers(), shard.piecesRoot()))
+                    closing.add(bus.ask(
+                                    Addresses.CLOSE_STAGE,
+                                    new Local.CloseStage(shard.layers(), shard.piecesRoot(), null))
                             .onSuccess(_ -> dropped(shard)));
                 }
             }

@@ -293,8 +293,8 @@ class PrefixShelfTest {
                 List.of(true, false, true),
                 Stream.of(used, unused, last).map(Files::exists).toList());
 
-        shelf.purge(Hash256.sha256(new byte[1]));
-        shelf("measure", 0).purge(KIND.model());
+        shelf.purge(Hash256.sha256(new byte[1])::equals);
+        shelf("measure", 0).purge(KIND.model()::equals);
         assertEquals(List.of(), files("measure"));
 
         var tooLarge = assertThrows(IOException.class, () -> keep(shelf("kept", size - 1), whole, PROMPT, memory));

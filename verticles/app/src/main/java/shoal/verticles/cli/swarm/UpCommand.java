@@ -16,6 +16,7 @@ import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.LinkAccess;
+import shoal.verticles.cli.files.ModelOrigins;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
@@ -100,7 +101,7 @@ public final class UpCommand implements Callable<Integer> {
                     ? SwarmBook.open(settings.store()).orElseThrow()
                     : SwarmBook.found(settings.store(), charter, settings.machineName());
             new SwarmOwner(book).amend(_ -> charter);
-            try (var machine = new OwnerMachine(settings, book)) {
+            try (var machine = new OwnerMachine(settings, book, new ModelOrigins(System.getenv())::restore)) {
                 try {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");

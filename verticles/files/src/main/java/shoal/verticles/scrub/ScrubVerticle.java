@@ -1,0 +1,123 @@
+package shoal.verticles.scrub;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.store.Damage;
+import shoal.verticles.store.Integrity;
+
+/**
+ * Hashes the pieces in use on one worker: at once those that this process has not hashed yet, and all of them again now and then
+ * while the machine is idle. It publishes all damage that is found in the store, by whomever.
+ */
+public final class ScrubVerticle extends VerticleBase {
+    public static final Duration INTERVAL = Duration.ofHours(1);
+
+    private static final Logger LOG = LoggerFactory.getLogger(ScrubVerticle.class);
+
+    /** The pause after a pass is at least this multiple of its work, which bounds the cost for large models on slow disks. */
+    private static final int PAUSE_TO_WORK = 500;
+
+    private static final long RETRY_MILLIS = 1_000;
+
+    private final CommandBus bus;
+    private final Integrity integrity;
+    private final BooleanSupplier idle;
+    private final Duration interval;
+    private boolean checking;
+    private boolean checkAgain;
+    private boolean stopped;
+
+    /** @param idle whether nothing computes now; it must not block */
+    public ScrubVerticle(CommandBus bus, Integrity integrity, BooleanSupplier idle, Duration interval) {
+        this.bus = bus;
+        this.integrity = integrity;
+        this.idle = idle;
+        this.interval = interval;
+    }
+
+    @Override
+    public Future<?> start() {
+        integrity.onDamage(this::publish);
+        integrity.onUnchecked(() -> context.runOnContext(_ -> checkUnchecked()));
+        vertx.setTimer(interval.toMillis(), _ -> beginPass());
+        checkUnchecked();
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        stopped = true;
+        integrity.onUnchecked(() -> {});
+        return Future.succeededFuture();
+    }
+
+    private void publish(Damage damage) {
+        LOG.warn(
+                "{}. {} fetched again when needed. Check this disk; if no other machine has the file, download it again.",
+                damage.describe(),
+                damage.pieces().count() == 1 ? "It is" : "They are");
+        bus.tell(
+                Addresses.FILE_DAMAGED,
+                new Local.FileDamaged(damage.file(), damage.path(), damage.usedAs(), damage.wasInUse()));
+    }
+
+    private void checkUnchecked() {
+        if (checking || stopped) {
+            checkAgain = true;
+            return;
+        }
+        checking = true;
+        checkAgain = false;
+        step(integrity::checkUnchecked).onSuccess(more -> {
+            checking = false;
+            if (more || checkAgain) {
+                checkUnchecked();
+            }
+        });
+    }
+
+    private void beginPass() {
+        step(() -> {
+                    integrity.beginPass();
+                    return true;
+                })
+                .onSuccess(_ -> goOnWithPass(0));
+    }
+
+    private void goOnWithPass(long workedNanos) {
+        if (stopped) {
+            return;
+        }
+        if (!idle.getAsBoolean()) {
+            vertx.setTimer(RETRY_MILLIS, _ -> goOnWithPass(workedNanos));
+            return;
+        }
+        long begun = System.nanoTime();
+        step(integrity::checkDue).onSuccess(more -> {
+            if (more) {
+                goOnWithPass(workedNanos + System.nanoTime() - begun);
+            } else if (!stopped) {
+                vertx.setTimer(
+                        Math.max(interval.toMillis(), PAUSE_TO_WORK * workedNanos / 1_000_000), _ -> beginPass());
+            }
+        });
+    }
+
+    /** A step fails if its file is closed meanwhile. Other files may still wait then. */
+    private Future<Boolean> step(Callable<Boolean> work) {
+        return vertx.executeBlocking(work, false).recover(failure -> {
+            LOG.debug("pieces were not checked: {}", failure.toString());
+            return stopped
+                    ? Future.succeededFuture(false)
+                    : vertx.timer(RETRY_MILLIS).map(true);
+        });
+    }
+}

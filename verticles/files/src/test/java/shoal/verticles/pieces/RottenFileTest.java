@@ -1,0 +1,244 @@
+package shoal.verticles.pieces;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.verticles.pieces.Peer.await;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.LayerRange;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.scrub.ScrubVerticle;
+import shoal.verticles.store.Damage;
+import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.Rot;
+import shoal.verticles.store.StoredFile;
+
+/** Stored files whose bytes change while their size and time stay. */
+@Timeout(120)
+class RottenFileTest {
+    private static final Local.Part FIRST_LAYERS = new Local.Part.Layers(new LayerRange(0, 3));
+    private static final int IN_HEADER = 100;
+    private static final int IN_FIRST_LAYERS = 1_000_000;
+
+    @TempDir
+    Path directory;
+
+    private final List<Peer> peers = new ArrayList<>();
+    private final BlockingQueue<Damage> found = new LinkedBlockingQueue<>();
+    private byte[] bytes;
+    private Metainfo model;
+    private Path seeded;
+    private Path usersCopy;
+    private Peer seeder;
+
+    @BeforeEach
+    void seed() throws IOException {
+        try (InputStream in = RottenFileTest.class.getResourceAsStream("/models/stories-q8_0.gguf")) {
+            bytes = in.readAllBytes();
+        }
+        seeded = directory.resolve("seeds/stories.gguf");
+        usersCopy = directory.resolve("models/stories.gguf");
+        Peer.write(seeded, bytes);
+        Peer.write(usersCopy, bytes);
+        model = new FileHasher(BlockHasher.plain()).hash(seeded);
+        seeder = seeder();
+    }
+
+    @AfterEach
+    void close() {
+        peers.forEach(Peer::close);
+    }
+
+    private Peer seeder() {
+        return peer("seeder", "store.seedDirectory=" + seeded.getParent());
+    }
+
+    private Peer peer(String name, String... settings) {
+        var peer = new Peer(directory.resolve(name), Role.NODE, List.of(), settings);
+        peer.store.integrity().onDamage(found::add);
+        peers.add(peer);
+        return peer;
+    }
+
+    private Peer withUsersCopy() {
+        return peer("node", "store.lookIn=" + usersCopy.getParent());
+    }
+
+    private Local.FileFetched fetch(Peer to, Local.Part part) {
+        return await(to.bus.ask(
+                Addresses.FETCH,
+                new Local.FetchFile(model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part)));
+    }
+
+    private void scrub(Peer peer, AtomicBoolean idle, Semaphore looks, Duration interval) {
+        await(peer.vertx.deployVerticle(new ScrubVerticle(
+                peer.bus,
+                peer.store.integrity(),
+                () -> {
+                    boolean now = idle.get();
+                    looks.release();
+                    return now;
+                },
+                interval)));
+    }
+
+    private Damage awaitDamage(long... offsets) throws InterruptedException {
+        Damage damage = found.poll(60, TimeUnit.SECONDS);
+        assertNotNull(damage, "no damage was found");
+        assertArrayEquals(
+                Arrays.stream(offsets)
+                        .mapToInt(at -> (int) (at / model.pieceLength()))
+                        .toArray(),
+                damage.pieces().toBitSet().stream().toArray());
+        return damage;
+    }
+
+    private void assertSound(Peer peer) throws IOException {
+        StoredFile file = peer.store.find(model.piecesRoot()).orElseThrow();
+        assertTrue(file.holds(IN_FIRST_LAYERS, 1));
+        assertTrue(peer.store.verify(file.path(), model).containsAll(file.verified()));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true,false", "false,false", "true,true", "false,true"})
+    void aFetchedFileIsCheckedAfterARestartAndOnlyItsDamagedPiecesTravel(boolean whole, boolean alsoHeader)
+            throws IOException {
+        Peer node = peer("node");
+        Path path = fetch(node, whole ? new Local.Part.Whole() : FIRST_LAYERS).path();
+        node.close();
+        Rot.at(path, alsoHeader ? new long[] {IN_HEADER, IN_FIRST_LAYERS} : new long[] {IN_FIRST_LAYERS});
+        long sent = seeder.server.sentBytes();
+
+        node = peer("node");
+        assertEquals(path, fetch(node, FIRST_LAYERS).path());
+
+        assertSound(node);
+        seeder.close();
+        assertTrue(seeder.server.sentBytes() - sent <= (alsoHeader ? 2 : 1) * model.pieceLength());
+        assertTrue(found.stream().noneMatch(Damage::wasInUse));
+        assertTrue(found.peek().describe().matches(".*stories.gguf.* is damaged: 1 of its 86 pieces .*"));
+        node.close();
+        assertSound(peer("node"));
+    }
+
+    @Test
+    void aUsersFileIsCheckedInTheBackgroundAndNeverWrittenTo() throws Exception {
+        Peer node = withUsersCopy();
+        fetch(node, FIRST_LAYERS);
+        node.close();
+        Rot.at(usersCopy, IN_FIRST_LAYERS);
+        byte[] rotten = Files.readAllBytes(usersCopy);
+
+        node = withUsersCopy();
+        assertEquals(usersCopy.toRealPath(), fetch(node, FIRST_LAYERS).path());
+        assertEquals(List.of(), List.copyOf(found), "no answer waits for the check");
+        scrub(node, new AtomicBoolean(), new Semaphore(0), ScrubVerticle.INTERVAL);
+        assertTrue(awaitDamage(IN_FIRST_LAYERS).wasInUse());
+
+        assertTrue(fetch(node, FIRST_LAYERS).path().startsWith(node.store.root()));
+        assertSound(node);
+        assertArrayEquals(rotten, Files.readAllBytes(usersCopy));
+        node.close();
+        node = withUsersCopy();
+        assertTrue(fetch(node, FIRST_LAYERS).path().startsWith(node.store.root()), "the repair outlives the process");
+        assertEquals(model.pieceLength(), seeder.server.sentBytes());
+    }
+
+    @Test
+    void theHeaderOfAUsersFileIsCheckedBeforeItIsRead() throws Exception {
+        Peer node = withUsersCopy();
+        fetch(node, new Local.Part.Header());
+        node.close();
+        Rot.at(usersCopy, IN_HEADER);
+
+        Path header = fetch(withUsersCopy(), new Local.Part.Header()).path();
+
+        assertFalse(awaitDamage(IN_HEADER).wasInUse());
+        assertEquals(bytes[IN_HEADER], Files.readAllBytes(header)[IN_HEADER]);
+    }
+
+    @Test
+    void piecesInUseAreCheckedAgainButOnlyWhileTheMachineIsIdle() throws Exception {
+        Peer node = peer("node");
+        Path path = fetch(node, FIRST_LAYERS).path();
+        node.store.hold(model.piecesRoot(), "layers");
+        Rot.at(path, IN_FIRST_LAYERS);
+        var idle = new AtomicBoolean();
+        var looks = new Semaphore(0);
+
+        scrub(node, idle, looks, Duration.ofMillis(1));
+        looks.acquire(2);
+        assertEquals(List.of(), List.copyOf(found));
+        idle.set(true);
+
+        assertTrue(awaitDamage(IN_FIRST_LAYERS).wasInUse());
+        fetch(node, FIRST_LAYERS);
+        assertSound(node);
+    }
+
+    @Test
+    void aFileThatIsOverwrittenWhileInUseIsCheckedAtOnceAndOneThatIsOnlyTouchedPasses() throws Exception {
+        Peer node = withUsersCopy();
+        fetch(node, FIRST_LAYERS);
+        node.store.hold(model.piecesRoot(), "layers");
+        Files.setLastModifiedTime(usersCopy, FileTime.fromMillis(1_000));
+        node.store.sweep();
+        assertTrue(node.store.integrity().checkUnchecked());
+        assertEquals(List.of(), List.copyOf(found));
+
+        fetch(node, FIRST_LAYERS);
+        scrub(node, new AtomicBoolean(), new Semaphore(0), ScrubVerticle.INTERVAL);
+        Rot.at(usersCopy, IN_FIRST_LAYERS);
+        Files.setLastModifiedTime(usersCopy, FileTime.fromMillis(2_000));
+
+        assertTrue(awaitDamage(IN_FIRST_LAYERS).wasInUse());
+    }
+
+    @Test
+    void aSeederSendsNoRottenPieceAndKeepsItsModel() throws Exception {
+        seeder.close();
+        Rot.at(seeded, bytes.length - 1);
+        seeder = seeder();
+        long lastBlock = model.pieces().blockCount() - 1;
+
+        assertThrows(
+                IOException.class,
+                () -> seeder.store.read(model.piecesRoot(), lastBlock, 1, ByteBuffer.allocate(Pieces.BLOCK_SIZE)));
+
+        awaitDamage(bytes.length - 1);
+        assertEquals(model.piecesRoot(), seeder.store.adopt(seeded).piecesRoot(), "it is not taken for a new model");
+        Peer node = peer("node");
+        fetch(node, FIRST_LAYERS);
+        assertSound(node);
+    }
+}
