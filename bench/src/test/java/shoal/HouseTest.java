@@ -535,6 +535,7 @@ class HouseTest {
             may("verticles.cli", commands);
         }
         may("verticles.cli", "verticles.cli.common");
+        may("verticles.demo", "verticles.cli.common");
 
         // Benches measure the whole: the list of them, then each kind.
         may(

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import shoal.verticles.cli.common.Terminal;
 
 /**
  * Lines and progress bars. On a terminal the bars stand below the lines and are drawn over; elsewhere each bar is told once, when it
@@ -40,9 +41,14 @@ final class Screen {
     }
 
     /** A line above the bars. */
-    synchronized void line(String text) {
+    void line(String text) {
+        line("", text);
+    }
+
+    /** @param style parameters of a Select Graphic Rendition sequence; empty for none */
+    private synchronized void line(String style, String text) {
         erase();
-        out.println(text);
+        out.println(styled(style, text));
         draw();
     }
 
@@ -72,24 +78,30 @@ final class Screen {
 
     /** Text that follows the text before it, below the bars. */
     synchronized void text(String text) {
-        out.print(text);
+        out.print(Terminal.escape(text));
         out.flush();
     }
 
     /** A line that a terminal shows in bold. */
     void heading(String text) {
-        line(terminal ? "\u001b[1m" + text + "\u001b[0m" : text);
+        line("1", text);
     }
 
     /** A remark on a line of its own. */
     void remark(String text) {
-        line(terminal ? "\u001b[2m  [" + text + "]\u001b[0m" : "  [" + text + "]");
+        line("2", "  [" + text + "]");
     }
 
     /** A remark in the middle of text. */
     synchronized void aside(String remark) {
-        out.print(terminal ? "\n\u001b[2m  [" + remark + "]\u001b[0m\n" : "\n  [" + remark + "]\n");
+        out.print("\n" + styled("2", "  [" + remark + "]") + "\n");
         out.flush();
+    }
+
+    private String styled(String style, String text) {
+        return terminal && !style.isEmpty()
+                ? "\u001b[" + style + "m" + Terminal.escape(text) + "\u001b[0m"
+                : Terminal.escape(text);
     }
 
     private void erase() {
@@ -117,7 +129,7 @@ final class Screen {
         return String.format(
                 Locale.ROOT,
                 "  %-22s %s%s %3d %%  %s",
-                name,
+                Terminal.escape(name),
                 "█".repeat(filled),
                 "░".repeat(BAR_CELLS - filled),
                 percent,

@@ -7,6 +7,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,8 +15,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Real processes whose standard output takes nothing more. */
 @Timeout(value = 120, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -55,6 +58,18 @@ final class OutputTest {
             assertEquals(1, said.lines().count(), said);
             assertTrue(said.startsWith("shoal: standard output cannot be written: "), said);
         }
+    }
+
+    /** No command knows of the escape here: the streams themselves remove it. */
+    @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "a file's name cannot hold a control character")
+    void aControlCharacterReachesNeitherStream(@TempDir Path directory) throws Exception {
+        Path out = Files.createDirectory(directory.resolve("a\u001b[2Jb")).resolve("m.gguf");
+        Process process = start(
+                ProcessBuilder.Redirect.PIPE, List.of("quantize", MODEL, out.toString(), "Q4_0", "--allow-requantize"));
+        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8) + errors(process);
+        assertEquals(0, process.waitFor(), said);
+        assertTrue(said.contains("a\\u001b[2Jb") && !said.contains("\u001b"), said);
     }
 
     @Test

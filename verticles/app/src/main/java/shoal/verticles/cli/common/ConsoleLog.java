@@ -3,12 +3,16 @@ package shoal.verticles.cli.common;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
 import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.IThrowableProxy;
+import ch.qos.logback.classic.spi.StackTraceElementProxy;
 import ch.qos.logback.core.ConsoleAppender;
+import ch.qos.logback.core.LayoutBase;
+import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.joran.spi.ConsoleTarget;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import ch.qos.logback.core.util.CachingDateFormatter;
 import java.util.List;
 import org.slf4j.LoggerFactory;
 
@@ -25,9 +29,9 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         if (System.getProperty("logback.configurationFile") != null) {
             return ExecutionStatus.INVOKE_NEXT_IF_ANY;
         }
-        var lines = new PatternLayoutEncoder();
+        var lines = new LayoutWrappingEncoder<ILoggingEvent>();
         lines.setContext(context);
-        lines.setPattern("%d{HH:mm:ss.SSS} %-5level %msg%n%ex{short}");
+        lines.setLayout(new Lines());
         lines.start();
         var console = new ConsoleAppender<ILoggingEvent>();
         console.setContext(context);
@@ -39,6 +43,30 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         libraries.addAppender(console);
         context.getLogger("shoal").setLevel(Level.INFO);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
+    }
+
+    /** Messages quote other machines and files, so this is the one place where all of them lose their control characters. */
+    static final class Lines extends LayoutBase<ILoggingEvent> {
+        private final CachingDateFormatter time = new CachingDateFormatter("HH:mm:ss.SSS");
+
+        @Override
+        public String doLayout(ILoggingEvent event) {
+            String level = event.getLevel().toString();
+            String text = line(time.format(event.getTimeStamp()) + " " + level + " ".repeat(6 - level.length())
+                    + event.getFormattedMessage());
+            IThrowableProxy cause = event.getThrowableProxy();
+            if (cause == null) {
+                return text;
+            }
+            StackTraceElementProxy[] trace = cause.getStackTraceElementProxyArray();
+            return text
+                    + line("    " + cause.getClassName() + ": " + cause.getMessage()
+                            + (trace.length == 0 ? "" : " " + trace[0]));
+        }
+
+        private static String line(String text) {
+            return Terminal.escapeLine(text) + System.lineSeparator();
+        }
     }
 
     /** Sets the level of Shoal's own log. Libraries log only from debug on. */

@@ -23,10 +23,11 @@ public final class Output extends FileOutputStream {
         private static final long serialVersionUID = 1L;
     }
 
-    /** Takes the place of {@link System#out}. */
+    /** Takes the place of {@link System#out}, and makes both standard streams {@link Terminal escape} what is printed. */
     public static Output install() {
         var output = new Output();
-        System.setOut(new PrintStream(new BufferedOutputStream(output, BUFFER_BYTES), true, System.out.charset()));
+        System.setOut(Terminal.escaping(new BufferedOutputStream(output, BUFFER_BYTES), System.out.charset()));
+        System.setErr(Terminal.escaping(System.err, System.err.charset()));
         return output;
     }
 

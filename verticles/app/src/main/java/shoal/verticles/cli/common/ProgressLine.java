@@ -17,13 +17,14 @@ public final class ProgressLine {
     public void bytes(long done) {
         if (shown && done >= next) {
             next = done + STEP_BYTES;
-            System.err.printf(Locale.ROOT, "\r%s: %,d MiB", what, done >> 20);
+            Terminal.control(
+                    System.err, String.format(Locale.ROOT, "\r%s: %,d MiB", ErrorLine.printable(what), done >> 20));
         }
     }
 
     public void end() {
         if (shown && next > STEP_BYTES) {
-            System.err.print("\r" + " ".repeat(what.length() + 24) + "\r");
+            Terminal.control(System.err, "\r" + " ".repeat(what.length() + 24) + "\r");
         }
     }
 }

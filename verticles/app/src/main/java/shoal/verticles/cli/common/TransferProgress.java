@@ -110,8 +110,8 @@ public final class TransferProgress {
             }
             System.out.println(JsonMapper.shared().writeValueAsString(line));
         } else if (drawing) {
-            String bar = bar(file, done, size, rate, left);
-            System.err.print(cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
+            String bar = bar(ErrorLine.printable(file), done, size, rate, left);
+            Terminal.control(System.err, cuts ? "\r" + CUT + bar + WRAP : "\r" + bar);
             drawn = true;
         }
     }

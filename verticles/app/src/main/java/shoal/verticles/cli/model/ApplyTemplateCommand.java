@@ -1,8 +1,6 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
@@ -26,6 +24,7 @@ import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.JsonFault;
 import shoal.verticles.config.JsonText;
@@ -103,7 +102,7 @@ public final class ApplyTemplateCommand implements Callable<Integer> {
         } catch (TemplateException failure) {
             throw LocalModel.inFile(source, failure);
         }
-        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        var out = Terminal.forModelText();
         if (json) {
             out.println(JsonMapper.shared().writeValueAsString(Map.of("prompt", prompt)));
         } else {

@@ -2,7 +2,6 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -37,6 +36,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
@@ -136,7 +136,7 @@ public final class ChatCommand implements Callable<Integer> {
     private boolean json;
 
     private final AtomicBoolean interrupted = new AtomicBoolean();
-    private final PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+    private final PrintStream out = Terminal.forModelText();
 
     @Override
     public Integer call() throws IOException {

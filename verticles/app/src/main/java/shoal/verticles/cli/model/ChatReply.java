@@ -7,11 +7,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.Terminal;
 
 /** One reply of {@code shoal chat}. The answer is printed to standard output and the thoughts to standard error, as they come. */
 final class ChatReply {
     private final @Nullable PrintStream out;
-    private final PrintStream err = new PrintStream(System.err, true, StandardCharsets.UTF_8);
+    private final PrintStream err = Terminal.escaping(System.err, StandardCharsets.UTF_8);
     private final StringBuilder text = new StringBuilder();
     private final StringBuilder thought = new StringBuilder();
     private boolean begun;

@@ -36,6 +36,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.FoundModel;
@@ -143,7 +144,7 @@ public final class GenerateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+        var out = Terminal.forModelText();
         Sampling sampling = samplingOptions.sampling(json);
         if (where.at != null) {
             end(out, there(where.at, out, sampling));

@@ -30,6 +30,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.TextFile;
@@ -169,8 +170,14 @@ final class PrefixMakeCommand implements Callable<Integer> {
         for (int end : new int[] {ids.length - EARLIER_SNAPSHOT, ids.length}) {
             PrefixStates.read(stage, memory, ids, end, done -> {
                 if (shows) {
-                    System.err.printf(
-                            Locale.ROOT, "\r%,d of %,d tokens%s", done, ids.length, done == ids.length ? "\n" : "");
+                    Terminal.control(
+                            System.err,
+                            String.format(
+                                    Locale.ROOT,
+                                    "\r%,d of %,d tokens%s",
+                                    done,
+                                    ids.length,
+                                    done == ids.length ? "\n" : ""));
                 }
             });
             memory.snapshot();

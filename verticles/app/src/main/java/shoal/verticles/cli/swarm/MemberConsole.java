@@ -14,6 +14,7 @@ import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.membership.SwarmBook;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
@@ -72,8 +73,7 @@ final class MemberConsole {
             return;
         }
         if (redraws) {
-            System.out.print("\r\u001b[K" + line + (lasts ? "\n" : ""));
-            System.out.flush();
+            Terminal.control(System.out, "\r\u001b[K" + line + (lasts ? "\n" : ""));
             lineIsOpen = !lasts;
         } else if (lasts || System.nanoTime() - toldAtNanos > LOGGED_INTERVAL.toNanos()) {
             toldAtNanos = System.nanoTime();

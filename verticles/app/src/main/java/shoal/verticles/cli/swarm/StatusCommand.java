@@ -7,6 +7,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
@@ -38,7 +39,8 @@ public final class StatusCommand implements Callable<Integer> {
                 String text = json ? status.toString() : StatusText.of(status);
                 if (!text.equals(shown)) {
                     boolean redraws = watch && !json && StatusText.isTerminal();
-                    System.out.println((redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n") + text);
+                    Terminal.control(System.out, redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n");
+                    System.out.println(text);
                     shown = text;
                 }
                 if (!watch) {
