@@ -22,6 +22,8 @@ import org.w3c.dom.Element;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.bench.Main;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -57,6 +59,30 @@ class PagesTest {
         String page = page("docs/DEPENDENCIES.md");
         pinned.removeIf(name -> page.contains("`" + name + "`"));
         assertEquals(List.of(), List.copyOf(pinned), "not on docs/DEPENDENCIES.md");
+    }
+
+    @Test
+    void theTableOfRightsNamesTheStreamsThatEachRightAdds() throws IOException {
+        String page = page("docs/JOINING.md");
+        for (Right right : Right.values()) {
+            String row = page.lines()
+                    .filter(line -> line.startsWith("| `" + right.text() + "` |"))
+                    .findFirst()
+                    .orElse("");
+            assertEquals(
+                    Stream.of(StreamKind.values())
+                            .filter(kind -> Right.toOpen(kind) == right)
+                            .map(StreamKind::name)
+                            .sorted()
+                            .toList(),
+                    Pattern.compile("`([A-Z]+)`")
+                            .matcher(row)
+                            .results()
+                            .map(found -> found.group(1))
+                            .sorted()
+                            .toList(),
+                    right.text());
+        }
     }
 
     /** Rows are {@code | `key` | allowed | default | meaning |}. */

@@ -13,26 +13,37 @@ import shoal.codec.wire.Right;
  *
  * @param ticket SHA-256 of the secret in the {@link InvitationCode}
  * @param uses how many machines may join by it
+ * @param mayCoordinate whether a holder that computes may become the standby, and so see all text
  */
-public record Invitation(Hash256 ticket, Right right, long issuedAt, long expiresAt, int uses) {
+public record Invitation(Hash256 ticket, Right right, long issuedAt, long expiresAt, int uses, boolean mayCoordinate) {
     public Invitation {
         if (!right.includes(Right.FILES) || right.includes(Right.COORDINATE)) {
             throw new IllegalArgumentException("an invitation gives compute, ask or files, not " + right.text());
         }
         Bounds.requireRange("uses", uses, 1, Roster.MAX_MEMBERS);
         Bounds.requireRange("expiry", expiresAt, issuedAt, Varint.MAX);
+        mayCoordinate &= right.includes(Right.COMPUTE);
+    }
+
+    /** One whose holder may become the standby if it computes. */
+    public Invitation(Hash256 ticket, Right right, long issuedAt, long expiresAt, int uses) {
+        this(ticket, right, issuedAt, expiresAt, uses, true);
+    }
+
+    /** How the owner names it. It tells nothing of the secret. */
+    public String id() {
+        return ticket.toShortHex();
     }
 
     public Signed sign(Signer owner) {
-        return Signed.of(
-                Signed.Purpose.INVITATION,
-                new ByteWriter()
-                        .putHash(ticket)
-                        .putVarint(right.ordinal())
-                        .putVarint(issuedAt)
-                        .putVarint(expiresAt)
-                        .putVarint(uses),
-                owner);
+        ByteWriter out = new ByteWriter()
+                .putHash(ticket)
+                .putVarint(right.ordinal())
+                .putVarint(issuedAt)
+                .putVarint(expiresAt)
+                .putVarint(uses)
+                .putVarint(mayCoordinate ? 1 : 0);
+        return Signed.of(Signed.Purpose.INVITATION, out, owner);
     }
 
     /** @throws MalformedException unless the owner signed it */
@@ -45,6 +56,7 @@ public record Invitation(Hash256 ticket, Right right, long issuedAt, long expire
                         Fields.readRight(in),
                         in.readVarint("issued at", 0, Varint.MAX),
                         in.readVarint("expires at", 0, Varint.MAX),
-                        (int) in.readVarint("uses", 1, Roster.MAX_MEMBERS)));
+                        (int) in.readVarint("uses", 1, Roster.MAX_MEMBERS),
+                        in.remaining() == 0 || Fields.readFlag(in, "may coordinate")));
     }
 }

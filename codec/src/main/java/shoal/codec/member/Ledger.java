@@ -7,6 +7,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
@@ -28,13 +29,30 @@ public record Ledger(List<Entry> entries) {
     private static final String REMEDY = " Ask the swarm's owner for another: shoal invite";
 
     /**
-     * @param withdrawn true once a machine that joined by it was removed, since it could otherwise return under a new
-     *     key
+     * @param withdrawn by the owner, or because a machine that joined by it was removed and could otherwise return under
+     *     a new key
      */
     public record Entry(Signed signed, Invitation invitation, List<NodeId> usedBy, boolean withdrawn) {
         public Entry {
             usedBy = List.copyOf(usedBy);
         }
+
+        public State state(long nowSeconds) {
+            if (withdrawn) {
+                return State.WITHDRAWN;
+            }
+            if (nowSeconds > invitation.expiresAt()) {
+                return State.EXPIRED;
+            }
+            return usedBy.size() >= invitation.uses() ? State.USED_UP : State.OPEN;
+        }
+    }
+
+    public enum State {
+        OPEN,
+        USED_UP,
+        EXPIRED,
+        WITHDRAWN
     }
 
     /** What a redeemed invitation leaves: the new ledger and roster, and the membership for the machine. */
@@ -91,7 +109,8 @@ public record Ledger(List<Entry> entries) {
                 machine,
                 roster.freeName(wish.name(), machine),
                 invitation.right(),
-                wish.standbyBytes() > roster.charter().modelBytes(),
+                invitation.mayCoordinate()
+                        && wish.standbyBytes() > roster.charter().modelBytes(),
                 wish.reachable(),
                 wish.addresses());
         var used = new Entry(
@@ -114,30 +133,34 @@ public record Ledger(List<Entry> entries) {
 
     private static void requireValid(Entry entry, long nowSeconds) {
         Invitation invitation = entry.invitation();
-        if (entry.withdrawn()) {
-            throw new NotAdmittedException(
-                    "the invitation was withdrawn when a machine that had used it was removed." + REMEDY);
-        }
-        if (nowSeconds < invitation.issuedAt() - CLOCK_SLACK_SECONDS) {
-            throw new NotAdmittedException("the owner's clock says " + Instant.ofEpochSecond(nowSeconds)
-                    + ", which is before the invitation was made." + REMEDY);
-        }
-        if (nowSeconds > invitation.expiresAt()) {
-            throw new NotAdmittedException("the invitation expired at " + Instant.ofEpochSecond(invitation.expiresAt())
-                    + " by the owner's clock." + REMEDY);
-        }
-        if (entry.usedBy().size() >= invitation.uses()) {
-            throw new NotAdmittedException("the invitation is used up: it was for "
-                    + (invitation.uses() == 1 ? "one machine." : invitation.uses() + " machines.") + REMEDY);
+        String refusal = switch (entry.state(nowSeconds)) {
+            case WITHDRAWN -> "the invitation was withdrawn.";
+            case EXPIRED ->
+                "the invitation expired at " + Instant.ofEpochSecond(invitation.expiresAt()) + " by the owner's clock.";
+            case USED_UP ->
+                "the invitation is used up: it was for "
+                        + (invitation.uses() == 1 ? "one machine." : invitation.uses() + " machines.");
+            case OPEN ->
+                nowSeconds < invitation.issuedAt() - CLOCK_SLACK_SECONDS
+                        ? "the owner's clock says " + Instant.ofEpochSecond(nowSeconds)
+                                + ", which is before the invitation was made."
+                        : "";
+        };
+        if (!refusal.isEmpty()) {
+            throw new NotAdmittedException(refusal + REMEDY);
         }
     }
 
     /** Withdraws every invitation that the machine has used. */
     public Ledger withdrawUsedBy(NodeId machine) {
+        return withdraw(entry -> entry.usedBy().contains(machine));
+    }
+
+    /** No further machine can join by these invitations. Those that have joined stay members. */
+    public Ledger withdraw(Predicate<Entry> meant) {
         return new Ledger(entries.stream()
-                .map(entry -> entry.usedBy().contains(machine)
-                        ? new Entry(entry.signed(), entry.invitation(), entry.usedBy(), true)
-                        : entry)
+                .map(entry ->
+                        meant.test(entry) ? new Entry(entry.signed(), entry.invitation(), entry.usedBy(), true) : entry)
                 .toList());
     }
 }

@@ -56,6 +56,30 @@ final class RosterTest {
         return redeemed.membership();
     }
 
+    @Test
+    void theHolderOfAnInvitationWithoutStandbyNeverCoordinates() {
+        ByteBuffer ticket = ByteBuffer.allocate(InvitationCode.TICKET_BYTES).putInt(0, -1);
+        var invitation = new Invitation(Hash256.sha256(ticket.duplicate()), Right.COMPUTE, NOW, NOW + 60, 1, false);
+        assertEquals(invitation, Invitation.open(invitation.sign(OWNER), OWNER.id()));
+        ledger = ledger.issue(invitation, OWNER);
+        Membership first = join(ticket, 1, true, NOW);
+        assertEquals(Optional.empty(), roster.standby());
+        join(invite(Right.COMPUTE, 1), 2, true, NOW);
+        roster = roster.without(roster.standby().orElseThrow());
+        assertEquals(Optional.of(Right.COMPUTE), roster.rightOf(first));
+    }
+
+    @Test
+    void aWithdrawnInvitationAdmitsNobodyElseAndItsMembersStay() {
+        ByteBuffer leaked = invite(Right.COMPUTE, 10);
+        ByteBuffer other = invite(Right.COMPUTE, 10);
+        Membership early = join(leaked, 1, false, NOW);
+        ledger = ledger.withdraw(ledger.entries().getFirst()::equals);
+        assertRefused("was withdrawn", leaked, 2, NOW);
+        assertEquals(early, join(leaked, 1, false, NOW));
+        join(other, 2, false, NOW);
+    }
+
     private void assertRefused(String cause, ByteBuffer ticket, int machine, long now) {
         String said = assertThrows(NotAdmittedException.class, () -> join(ticket, machine, true, now))
                 .getMessage();

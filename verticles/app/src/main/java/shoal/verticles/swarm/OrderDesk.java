@@ -2,8 +2,12 @@ package shoal.verticles.swarm;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import shoal.codec.base.Hash256;
+import shoal.codec.member.InvitationCode;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
@@ -48,15 +52,16 @@ final class OrderDesk extends VerticleBase {
         ObjectNode answer = JsonMapper.shared().createObjectNode();
         return switch (order.path("order").asString("")) {
             case "status" -> view.status();
-            case "invite" ->
-                vertx.executeBlocking(() -> answer.put(
-                        "code",
-                        new SwarmOwner(book)
-                                .invite(
-                                        Right.valueOf(order.path("right").asString()),
-                                        Duration.ofSeconds(order.path("seconds").asLong()),
-                                        order.path("uses").asInt())
-                                .text()));
+            case "invite" -> vertx.executeBlocking(() -> invite(order, answer));
+            case "withdraw" ->
+                vertx.executeBlocking(() -> {
+                    new SwarmOwner(book)
+                            .withdraw(order.path("tickets")
+                                    .valueStream()
+                                    .map(ticket -> Hash256.parse(ticket.asString()))
+                                    .collect(Collectors.toSet()));
+                    return answer;
+                });
             case "remove" ->
                 vertx.executeBlocking(() -> answer.put(
                         "name",
@@ -68,6 +73,20 @@ final class OrderDesk extends VerticleBase {
                 Future.failedFuture(
                         "the running Shoal does not know this order. Start it again, so that both are of one version.");
         };
+    }
+
+    private ObjectNode invite(JsonNode order, ObjectNode answer) throws IOException {
+        Right right = Right.valueOf(order.path("right").asString());
+        boolean mayCoordinate = order.path("may_coordinate").asBoolean(true) && right.includes(Right.COMPUTE);
+        InvitationCode code = new SwarmOwner(book)
+                .invite(
+                        right,
+                        Duration.ofSeconds(order.path("seconds").asLong()),
+                        order.path("uses").asInt(),
+                        mayCoordinate);
+        return answer.put("code", code.text())
+                .put("id", Hash256.sha256(code.ticket().duplicate()).toShortHex())
+                .put("may_coordinate", mayCoordinate);
     }
 
     /** Others take the layers over first, so that no answer waits. Completes with whether the owner has heard of it. */

@@ -70,6 +70,7 @@ final class JoinIT {
         var kitchen = start(
                 "kitchen", "up", Program.MODEL.toString(), "--set", "coordinator.nodes=2", "--log-level", "debug");
         String code = code(kitchen.awaitLine("others join with:  shoal join sh1-"));
+        kitchen.awaitLine("Its holder may come to see all text, by standing by or coordinating");
         var attic = start("attic", "join", code, "--log-level", "debug");
         assertTrue(attic.awaitLine("page and API").startsWith("joined \"kitchen\": "), attic.out());
         kitchen.awaitLine("attic (layers ");
@@ -153,7 +154,21 @@ final class JoinIT {
         porch.kill();
         shelf.kill();
         assertEnds(program.run("kitchen", "remove", "shelf"), 0, "shelf is removed");
+        String leaked = code(program.run("kitchen", "invite").out());
+        JsonNode blind =
+                program.run("kitchen", "invite", "--no-standby", "--json").json();
+        assertEnds(program.run("kitchen", "invite", "--withdraw", leaked), 0, "withdrawn: ");
+        assertEnds(start("late", "join", leaked), 1, "the invitation was withdrawn");
         kitchen.kill();
+        String listed = program.run("kitchen", "invite", "--list").out();
+        assertTrue(
+                listed.matches("(?s)ID.* ask +1/1 +used up +porch\\R"
+                        + blind.path("id").asString() + " +compute, no standby +0/10 +2[34] h left\\R"),
+                listed);
+        assertEnds(
+                program.run("kitchen", "invite", "--withdraw", "all"),
+                0,
+                blind.path("id").asString());
         assertEnds(
                 start("porch", "up", Program.MODEL.toString(), "--store", "models_cache/join"),
                 2,
@@ -162,6 +177,7 @@ final class JoinIT {
         kitchen = start("kitchen", "up");
         kitchen.awaitLine("starting \"kitchen\", a private swarm");
         kitchen.awaitLine("ready on ");
+        assertEnds(start("late", "join", blind.path("code").asString()), 1, "the invitation was withdrawn");
         porch = start("porch", "join");
         try (var api = new Streams(api(porch), 20)) {
             assertEquals(expected, api.begin(1).texts());

@@ -10,6 +10,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -21,15 +22,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.member.Charter;
+import shoal.codec.member.Ledger;
 import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.wire.Right;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Opens the stores in {@code src/test/resources/stores}, each written by the code of its time and named by its format numbers. Their keys
+ * Opens the stores in {@code src/test/resources/stores}, each named by the commit that wrote it and by its format numbers. Their keys
  * belong to no machine. With the environment variable {@code SHOAL_RECORD=1} a missing store of today's formats is added.
  */
 class EarlierStoresTest {
@@ -49,7 +53,7 @@ class EarlierStoresTest {
     @MethodSource("stores")
     void aStoreKeepsItsFilesPinsAndIdentityAndResumesItsFetch(String archive) throws IOException {
         unpack(STORES.resolve(archive));
-        assertEquals(archive, formats() + ".zip");
+        assertTrue(archive.endsWith("-" + formats() + ".zip"), archive);
 
         try (ShardStore store = ShardStore.open(root, BlockHasher.plain())) {
             for (SampleStore file : List.of(SampleStore.WHOLE, SampleStore.PINNED)) {
@@ -82,16 +86,31 @@ class EarlierStoresTest {
             SwarmBook book = SwarmBook.open(root).orElseThrow();
             assertTrue(book.isOwner());
             assertEquals("kitchen", book.name());
+            Ledger.Entry invited = new SwarmOwner(book).ledger().entries().getFirst();
+            assertEquals(Ledger.State.OPEN, invited.state(invited.invitation().issuedAt()));
+            assertTrue(invited.invitation().mayCoordinate());
         }
+    }
+
+    @Test
+    void bothPromisedVersionsHaveAStore() throws IOException {
+        assertTrue(stores().stream()
+                .map(name -> name.split("-", -1)[0])
+                .toList()
+                .containsAll(List.of("4bd239e", "4afac4a9")));
     }
 
     @Test
     void aStoreOfTodaysFormatsIsCommitted() throws IOException {
         SampleStore.write(root, REPOSITORY.resolve("config/node.json"));
         SampleContacts.write(root);
-        SwarmBook.found(
-                root, new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1), "kitchen");
-        Path archive = STORES.resolve(formats() + ".zip");
+        var charter = new Charter("home", "shoal", false, List.of(), List.of(), List.of("m.gguf"), 1);
+        new SwarmOwner(SwarmBook.found(root, charter, "kitchen")).invite(Right.COMPUTE, Duration.ofDays(1), 1, true);
+        String ending = "-" + formats() + ".zip";
+        Path archive = STORES.resolve(stores().stream()
+                .filter(name -> name.endsWith(ending))
+                .findFirst()
+                .orElse("next" + ending));
         if (System.getenv("SHOAL_RECORD") != null && !Files.exists(archive)) {
             try (FileSystem zip = FileSystems.newFileSystem(archive, Map.of("create", "true"))) {
                 copy(root, zip.getPath("/"));

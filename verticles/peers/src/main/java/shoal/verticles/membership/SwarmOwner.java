@@ -6,6 +6,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
@@ -33,12 +34,13 @@ public final class SwarmOwner {
         this.book = book;
     }
 
-    /** Signs an invitation. The code is returned once and kept nowhere. */
-    public InvitationCode invite(Right right, Duration valid, int uses) throws IOException {
+    /** Signs an invitation. The code is returned once and kept nowhere. @param mayCoordinate as in {@link Invitation} */
+    public InvitationCode invite(Right right, Duration valid, int uses, boolean mayCoordinate) throws IOException {
         byte[] ticket = new byte[InvitationCode.TICKET_BYTES];
         RANDOM.nextBytes(ticket);
         long now = book.clock().instant().getEpochSecond();
-        var invitation = new Invitation(Hash256.sha256(ticket), right, now, now + valid.toSeconds(), uses);
+        var invitation =
+                new Invitation(Hash256.sha256(ticket), right, now, now + valid.toSeconds(), uses, mayCoordinate);
         synchronized (book) {
             book.decide(book.roster(), book.ledger().issue(invitation, book.ownerKey()));
         }
@@ -50,6 +52,22 @@ public final class SwarmOwner {
                 ByteBuffer.wrap(ticket),
                 charter.addresses().stream().limit(2).toList(),
                 charter.relays());
+    }
+
+    /** The invitations that have been given out. */
+    public Ledger ledger() {
+        return book.ledger();
+    }
+
+    /** @param tickets the hashes of the invitations' secrets */
+    public void withdraw(Set<Hash256> tickets) throws IOException {
+        synchronized (book) {
+            book.decide(
+                    book.roster(),
+                    book.ledger()
+                            .withdraw(
+                                    entry -> tickets.contains(entry.invitation().ticket())));
+        }
     }
 
     public void amend(UnaryOperator<Charter> change) throws IOException {

@@ -116,7 +116,7 @@ final class MembershipTest {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(SwarmBook.machineKey(store), null);
         var wish = new Frame.Redeem(
-                new SwarmOwner(owner.book).invite(right, BOUND, 1).ticket(), name, 0, false, List.of());
+                new SwarmOwner(owner.book).invite(right, BOUND, 1, true).ticket(), name, 0, false, List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
@@ -256,7 +256,7 @@ final class MembershipTest {
     void theStoreHoldsNoTicketAndSaysWhenItIsDamaged() throws IOException {
         Path store = directory.resolve("owner");
         byte[] ticket = Frame.copy(
-                new SwarmOwner(owner.book).invite(Right.ASK, BOUND, 1).ticket());
+                new SwarmOwner(owner.book).invite(Right.ASK, BOUND, 1, true).ticket());
         byte[] kept = Frame.copy(
                 SwarmFile.read(store).ledger().entries().getFirst().signed().toBytes());
         assertFalse(HexFormat.of().formatHex(kept).contains(HexFormat.of().formatHex(ticket)));

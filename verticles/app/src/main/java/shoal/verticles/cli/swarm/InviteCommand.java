@@ -1,23 +1,41 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import shoal.codec.base.Hash256;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Ledger;
 import shoal.codec.member.Roster;
-import shoal.verticles.cli.common.TerminalQr;
+import shoal.codec.wire.Right;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
-/** Has the running {@code up} sign another invitation. */
-@Command(name = "invite", description = "Make an invitation to this machine's swarm.", mixinStandardHelpOptions = true)
+/** Has the running {@code up} sign another invitation; lists and withdraws the earlier ones. */
+@Command(
+        name = "invite",
+        description = "Make, list or withdraw invitations to this machine's swarm.",
+        mixinStandardHelpOptions = true)
 public final class InviteCommand implements Callable<Integer> {
     static final Duration VALID = Duration.ofHours(24);
     static final int USES = 10;
@@ -25,6 +43,8 @@ public final class InviteCommand implements Callable<Integer> {
     private static final Pattern SPAN =
             Pattern.compile("(?i)\\s*([0-9]{1,6})\\s*(s|m|h|d)(ec|econds?|in|inutes?|ours?|ays?)?\\s*");
     private static final Duration LONGEST = Duration.ofDays(3650);
+
+    private static final int LEAST_ID_DIGITS = 4;
 
     private enum Offer {
         COMPUTE,
@@ -51,33 +71,147 @@ public final class InviteCommand implements Callable<Integer> {
             description = "How many machines can join by it (default: ${DEFAULT-VALUE}).")
     private int uses = USES;
 
-    @Option(names = "--json", description = "Print one JSON object.")
+    @Option(
+            names = "--no-standby",
+            description =
+                    "Its holder never stands by or coordinates, which would show it all text. It cannot replace this machine then.")
+    private boolean withoutStandby;
+
+    @Option(names = "--list", description = "List the open invitations, and those by which the members came.")
+    private boolean list;
+
+    @Option(
+            names = "--withdraw",
+            paramLabel = "ID|CODE|all",
+            description = "Let no further machine join by an invitation, or by any.")
+    private @Nullable String withdrawn;
+
+    @Option(names = "--json", description = "Print JSON.")
     private boolean json;
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private SwarmStoreOption store;
 
+    @Spec
+    @SuppressWarnings("NullAway.Init")
+    private CommandSpec spec;
+
     @Override
     public Integer call() throws IOException {
+        if (list) {
+            requireAlone("--list");
+            list(store.find().book());
+        } else if (withdrawn != null) {
+            requireAlone("--withdraw");
+            withdraw(store.find(), withdrawn.strip());
+        } else {
+            invite();
+        }
+        return CommandLine.ExitCode.OK;
+    }
+
+    private void requireAlone(String option) {
+        for (String other : List.of("--right", "--expires", "--uses", "--no-standby", "--list", "--withdraw")) {
+            if (!other.equals(option) && spec.commandLine().getParseResult().hasMatchedOption(other)) {
+                throw new ProfileException(option + " does not go with " + other + ". Leave one of them out.");
+            }
+        }
+    }
+
+    private void invite() throws IOException {
         Duration valid = valid();
         if (uses < 1 || uses > Roster.MAX_MEMBERS) {
             throw new ProfileException("--uses is " + uses + ", allowed are 1.." + Roster.MAX_MEMBERS + ".");
         }
-        JsonNode answer = store.find()
-                .give(Orders.order("invite")
-                        .put("right", right.name())
-                        .put("seconds", valid.toSeconds())
-                        .put("uses", uses));
+        SwarmStoreOption.Found found = store.find();
+        JsonNode answer = found.give(Orders.order("invite")
+                .put("right", right.name())
+                .put("seconds", valid.toSeconds())
+                .put("uses", uses)
+                .put("may_coordinate", !withoutStandby));
+        if (withoutStandby && !answer.has("may_coordinate")) {
+            throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
+        }
         if (json) {
             System.out.println(answer);
         } else {
-            print(
+            InvitationText.print(
                     answer.path("code").asString(),
                     right.name().toLowerCase(Locale.ROOT) + ", " + expires.strip() + ", "
-                            + (uses == 1 ? "one machine" : uses + " machines"));
+                            + (uses == 1 ? "one machine" : uses + " machines"),
+                    InvitationText.sees(
+                            Right.valueOf(right.name()),
+                            !withoutStandby,
+                            found.book().roster().charter().isPrivate()));
         }
-        return CommandLine.ExitCode.OK;
+    }
+
+    private void list(SwarmBook book) {
+        long now = book.clock().instant().getEpochSecond();
+        ArrayNode all = InvitationText.list(new SwarmOwner(book).ledger(), book.roster(), now);
+        System.out.println(json ? all.toString() : InvitationText.table(all, now));
+    }
+
+    /** It works while nothing runs too, so that a leaked code need not be valid for a moment after the next start. */
+    private void withdraw(SwarmStoreOption.Found found, String typed) throws IOException {
+        List<Ledger.Entry> meant = meant(found.book(), typed);
+        Set<Hash256> tickets =
+                meant.stream().map(entry -> entry.invitation().ticket()).collect(Collectors.toSet());
+        if (found.running()) {
+            ObjectNode order = Orders.order("withdraw");
+            ArrayNode named = order.putArray("tickets");
+            tickets.forEach(ticket -> named.add(ticket.toHex()));
+            found.give(order);
+        } else {
+            try (FileChannel lock = SeedLinks.tryLock(found.store())) {
+                if (lock == null) {
+                    throw new IOException("this machine's swarm is still starting. Try again in a moment.");
+                }
+                new SwarmOwner(SwarmBook.open(found.store()).orElseThrow()).withdraw(tickets);
+            }
+        }
+        List<String> ids = meant.stream().map(entry -> entry.invitation().id()).toList();
+        List<String> members = meant.stream()
+                .flatMap(entry -> InvitationText.members(entry, found.book().roster()).stream())
+                .distinct()
+                .toList();
+        if (json) {
+            ObjectNode told = JsonMapper.shared().createObjectNode();
+            ids.forEach(told.putArray("withdrawn")::add);
+            members.forEach(told.putArray("members")::add);
+            System.out.println(told);
+            return;
+        }
+        System.out.println(ids.isEmpty() ? "No invitation was open." : "withdrawn: " + String.join(", ", ids));
+        if (!members.isEmpty()) {
+            System.out.println("Members that came by " + (ids.size() == 1 ? "it" : "them")
+                    + " stay until shoal remove: " + String.join(", ", members));
+        }
+    }
+
+    private static List<Ledger.Entry> meant(SwarmBook book, String typed) {
+        List<Ledger.Entry> all = new SwarmOwner(book).ledger().entries();
+        if (typed.equalsIgnoreCase("all")) {
+            long now = book.clock().instant().getEpochSecond();
+            return all.stream()
+                    .filter(entry -> entry.state(now) == Ledger.State.OPEN)
+                    .toList();
+        }
+        String id = InvitationCode.isMeant(typed)
+                ? Hash256.sha256(InvitationCode.parse(typed).ticket().duplicate())
+                        .toHex()
+                : typed.toLowerCase(Locale.ROOT);
+        List<Ledger.Entry> meant = all.stream()
+                .filter(entry -> id.length() >= LEAST_ID_DIGITS
+                        && entry.invitation().ticket().toHex().startsWith(id))
+                .toList();
+        if (meant.size() != 1) {
+            throw new ProfileException(
+                    (meant.isEmpty() ? "this swarm has no invitation '" : "several invitations begin with '") + typed
+                            + "'. Give an id of shoal invite --list, a code, or all.");
+        }
+        return meant;
     }
 
     private Duration valid() {
@@ -91,15 +225,5 @@ public final class InviteCommand implements Callable<Integer> {
         }
         throw new ProfileException("--expires is '" + expires + "'; write a number and s, m, h or d, from 1s to "
                 + LONGEST.toDays() + "d.");
-    }
-
-    /** The code goes to standard output, and never through a logger. */
-    static void print(String code, String terms) {
-        boolean draws = StatusText.isTerminal();
-        System.out.println(
-                "others join with:  shoal join " + code + "    (" + terms + (draws ? "; QR code below)" : ")"));
-        if (draws) {
-            System.out.print(TerminalQr.render(code));
-        }
     }
 }

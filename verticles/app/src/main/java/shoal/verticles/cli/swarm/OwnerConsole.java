@@ -82,11 +82,13 @@ final class OwnerConsole {
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
         String router = ErrorLine.printable(machine.router()); // The invitation names the port that it opens.
         if (invites) {
-            InviteCommand.print(
+            InvitationText.print(
                     new SwarmOwner(book)
-                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES)
+                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
-                    "24 hours, `shoal invite` makes another");
+                    "24 hours, `shoal invite` makes another",
+                    InvitationText.sees(
+                            Right.COMPUTE, true, book.roster().charter().isPrivate()));
         }
         tellReach(router);
         while (true) {

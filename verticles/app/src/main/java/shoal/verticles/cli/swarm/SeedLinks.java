@@ -78,19 +78,33 @@ record SeedLinks(
             }
         }
         Path folder = Files.createDirectories(store.resolve(FOLDER)).toAbsolutePath();
-        FileChannel lock =
-                FileChannel.open(store.resolve("up.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        FileChannel lock = tryLock(store);
+        if (lock == null) {
+            throw new ProfileException("another shoal up uses " + store
+                    + ". Name all models in one command, or pass --store DIR and --port N.");
+        }
         try {
-            if (lock.tryLock() == null) {
-                throw new ProfileException("another shoal up uses " + store
-                        + ". Name all models in one command, or pass --store DIR and --port N.");
-            }
             replace(folder, links);
             note(store.resolve(NOTES), arriving.values());
             return new SeedLinks(folder, names, projectors, List.copyOf(arriving.values()), lock);
         } catch (IOException | RuntimeException failure) {
             lock.close();
             throw failure;
+        }
+    }
+
+    /** Keeps any {@code up} off the store until the channel is closed. Returns null if one has it. */
+    static @Nullable FileChannel tryLock(Path store) throws IOException {
+        FileChannel lock =
+                FileChannel.open(store.resolve("up.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        boolean taken = false;
+        try {
+            taken = lock.tryLock() != null;
+            return taken ? lock : null;
+        } finally {
+            if (!taken) {
+                lock.close();
+            }
         }
     }
 

@@ -1,0 +1,132 @@
+package shoal.verticles.cli.swarm;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
+import shoal.codec.member.Invitation;
+import shoal.codec.member.Ledger;
+import shoal.codec.member.Member;
+import shoal.codec.member.Roster;
+import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalQr;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** What the owner reads about invitations. */
+final class InvitationText {
+    private static final String ROW = "%-8s  %-19s  %-5s  %-11s  %s";
+
+    private InvitationText() {}
+
+    /** The code goes to standard output, and never through a logger. */
+    static void print(String code, String terms, String sees) {
+        boolean draws = StatusText.isTerminal();
+        System.out.println(
+                "others join with:  shoal join " + code + "    (" + terms + (draws ? "; QR code below)" : ")"));
+        System.out.println(sees);
+        if (draws) {
+            Terminal.control(System.out, TerminalQr.render(code));
+        }
+    }
+
+    /** What an invitation's holder can learn of other people's text. */
+    static String sees(Right right, boolean mayCoordinate, boolean isPrivate) {
+        if (!right.includes(Right.COMPUTE)) {
+            return "Its holder never sees other people's prompts or answers.";
+        }
+        if (isPrivate) {
+            return "Its holder computes layers, from which an expert could rebuild text. It may\n"
+                    + (mayCoordinate
+                            ? "come to see all text if the swarm stops being private."
+                            : "never stand by or coordinate.");
+        }
+        return mayCoordinate
+                ? "Its holder may come to see all text, by standing by or coordinating. For one\n"
+                        + "that never does: shoal invite --no-standby"
+                : "Its holder never stands by or coordinates, so it is not given the swarm's text.\n"
+                        + "The layers that it computes can still reveal text: see shoal up --private.";
+    }
+
+    /** The invitations that can still be used, and those by which present members have come. */
+    static ArrayNode list(Ledger ledger, Roster roster, long nowSeconds) {
+        ArrayNode all = JsonMapper.shared().createArrayNode();
+        for (Ledger.Entry entry : ledger.entries()) {
+            List<String> members = members(entry, roster);
+            Ledger.State state = entry.state(nowSeconds);
+            if (state == Ledger.State.OPEN || !members.isEmpty()) {
+                Invitation invitation = entry.invitation();
+                ObjectNode row = all.addObject()
+                        .put("id", invitation.id())
+                        .put("right", invitation.right().text())
+                        .put("may_coordinate", invitation.mayCoordinate())
+                        .put("state", state.name().toLowerCase(Locale.ROOT))
+                        .put(
+                                "issued_at",
+                                Instant.ofEpochSecond(invitation.issuedAt()).toString())
+                        .put(
+                                "expires_at",
+                                Instant.ofEpochSecond(invitation.expiresAt()).toString())
+                        .put("uses", invitation.uses())
+                        .put("used", entry.usedBy().size());
+                members.forEach(row.putArray("members")::add);
+            }
+        }
+        return all;
+    }
+
+    static List<String> members(Ledger.Entry entry, Roster roster) {
+        return entry.usedBy().stream()
+                .distinct()
+                .map(roster::member)
+                .flatMap(Optional::stream)
+                .map(Member::name)
+                .toList();
+    }
+
+    static String table(ArrayNode invitations, long nowSeconds) {
+        if (invitations.isEmpty()) {
+            return "No invitation can be used now. Make one with: shoal invite";
+        }
+        Stream<String> rows = invitations.valueStream().map(row -> {
+            String right = row.path("right").asString();
+            String state = row.path("state").asString();
+            Duration left = Duration.between(
+                    Instant.ofEpochSecond(nowSeconds),
+                    Instant.parse(row.path("expires_at").asString()));
+            return String.format(
+                    Locale.ROOT,
+                    ROW,
+                    row.path("id").asString(),
+                    right.equals(Right.COMPUTE.text())
+                                    && !row.path("may_coordinate").asBoolean()
+                            ? right + ", no standby"
+                            : right,
+                    row.path("used").asInt() + "/" + row.path("uses").asInt(),
+                    state.equals("open") ? span(left) + " left" : state.replace('_', ' '),
+                    String.join(
+                            ", ",
+                            row.path("members")
+                                    .valueStream()
+                                    .map(name -> name.asString())
+                                    .toList()));
+        });
+        return String.join(
+                System.lineSeparator(),
+                Stream.concat(
+                                Stream.of(String.format(Locale.ROOT, ROW, "ID", "RIGHT", "USED", "STATE", "MEMBERS")),
+                                rows)
+                        .map(String::stripTrailing)
+                        .toList());
+    }
+
+    private static String span(Duration time) {
+        return time.toHours() >= 48
+                ? time.toDays() + " d"
+                : time.toMinutes() >= 120 ? time.toHours() + " h" : time.toMinutes() + " min";
+    }
+}
