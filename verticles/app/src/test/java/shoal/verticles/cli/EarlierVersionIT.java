@@ -3,37 +3,36 @@ package shoal.verticles.cli;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.trace.Collector;
 
-/**
- * Runs a node of the last release between today's nodes. That is the last {@code v*} tag, commit 4bd239e while there is none, or the
- * revision that {@code SHOAL_EARLIER} names. Its jar is built once from the history, into {@code .shoal/}.
- */
+/** Machines of the earlier versions and of today work together, and a swarm survives its upgrade. */
 @Tag("slow")
 final class EarlierVersionIT {
-    private static final String FIRST_RELEASE = "4bd239e";
-
     @TempDir
     private Path directory;
 
-    /** The first release signs nothing and cannot audit, so audits must neither accuse it nor wait for it. */
+    /** The first version signs nothing and cannot audit, so audits must neither accuse it nor wait for it. */
     @ParameterizedTest
-    @CsvSource({"false, false", "false, true", "true, true"})
-    void itsNodeComputesBetweenTodaysNodes(boolean audits, boolean traces) throws Exception {
-        Path checkout = build();
+    @CsvSource({
+        EarlierVersion.FIRST + ", false, false",
+        EarlierVersion.FIRST + ", true, true",
+        EarlierVersion.SECOND + ", true, false"
+    })
+    void itsNodeComputesBetweenTodaysNodes(String version, boolean audits, boolean traces) throws Exception {
+        EarlierVersion earlier = EarlierVersion.of(version);
         String secret = "cluster.secretFile=" + Files.writeString(directory.resolve("secret"), "sixteen bytes or more");
         try (var collector = new Collector();
                 var program = new Program(directory)) {
@@ -70,13 +69,10 @@ final class EarlierVersionIT {
                     tracing);
             var old = program.launch(
                     "old",
-                    List.of(
-                            Program.command("node").getFirst(),
-                            "-jar",
-                            checkout.resolve("shoal.jar").toString(),
+                    earlier.command(
                             "node",
                             "--config",
-                            checkout.resolve("config/node.json").toString(),
+                            earlier.profile("node"),
                             "--bootstrap",
                             bootstrap,
                             "--set",
@@ -111,12 +107,68 @@ final class EarlierVersionIT {
         }
     }
 
+    /** The stores keep the swarm, so no step needs a new invitation. Each layout is asked at the member's own port. */
+    @Test
+    void aSwarmIsUpgradedOneMachineAtATime() throws Exception {
+        Function<String[], List<String>> old = EarlierVersion.of(EarlierVersion.SECOND)::command;
+        Function<String[], List<String>> today = Program::command;
+        String code;
+        List<String> expected;
+        try (var program = new Program(directory)) {
+            var up = machine(program, old, "up", Program.MODEL.toString());
+            code = JoinIT.code(up.awaitLine("sh1-"));
+            expected = ask(machine(program, old, "join", code));
+        }
+        try (var program = new Program(directory)) {
+            machine(program, today, "up").awaitLine("page and API");
+            assertEquals(expected, ask(machine(program, old, "join")));
+            var late = program.launch(
+                    "late", old.apply(new String[] {"join", code, "--port", "0", "--listen-addr", "127.0.0.1"}));
+            assertTrue(late.awaitLine("page and API").startsWith("joined "), "an old invitation admits an old machine");
+        }
+        for (var owner : List.of(old, today)) {
+            try (var program = new Program(directory)) {
+                machine(program, owner, "up").awaitLine("page and API");
+                assertEquals(expected, ask(machine(program, today, "join")));
+            }
+        }
+    }
+
+    private static Program.Running machine(Program program, Function<String[], List<String>> version, String... words) {
+        // With two nodes, each answer passes both versions.
+        var options = Stream.of(
+                "--port",
+                "0",
+                "--listen-addr",
+                "127.0.0.1",
+                "--set",
+                "coordinator.warmUpSeconds=0",
+                "--set",
+                "coordinator.nodes=2");
+        return program.launch(
+                words[0], version.apply(Stream.concat(Stream.of(words), options).toArray(String[]::new)));
+    }
+
+    private static List<String> ask(Program.Running member) throws Exception {
+        try (var api = new Streams(JoinIT.api(member), 20)) {
+            api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 2);
+            return api.begin(2).texts();
+        }
+    }
+
     /** The nodes before and after the earlier one export their stages, and it is sent no frame that it does not know. */
     private static void assertTraced(Collector collector, String earlierNode) throws InterruptedException {
         List<Collector.Received> spans = collector.await(all -> exporters(all).size() >= 2
                 && all.stream().anyMatch(span -> span.name().startsWith("text_completion")));
         assertFalse(exporters(spans).contains(earlierNode));
-        assertTrue(spans.stream().noneMatch(span -> span.name().equals("failover")), spans::toString);
+        // On a busy machine layers may move to a faster node, which is traced as a failover too.
+        assertEquals(
+                List.of(),
+                spans.stream()
+                        .filter(span -> span.name().equals("failover"))
+                        .map(span -> span.attributes().get("shoal.failover.reason"))
+                        .filter(reason -> !reason.contains("layers move"))
+                        .toList());
     }
 
     private static Set<String> exporters(List<Collector.Received> spans) {
@@ -124,44 +176,5 @@ final class EarlierVersionIT {
                 .filter(span -> span.name().startsWith("stage"))
                 .map(span -> span.attributes().get("service.instance.id"))
                 .collect(Collectors.toSet());
-    }
-
-    /** A tag on this very commit is no earlier version. */
-    private static String earlierVersion() throws IOException, InterruptedException {
-        Process git = new ProcessBuilder("git", "describe", "--tags", "--abbrev=0", "--match", "v*", "HEAD^")
-                .directory(Program.REPOSITORY.toFile())
-                .redirectError(ProcessBuilder.Redirect.DISCARD)
-                .start();
-        String tag = new String(git.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
-        return System.getenv().getOrDefault("SHOAL_EARLIER", git.waitFor() == 0 ? tag : FIRST_RELEASE);
-    }
-
-    private Path build() throws IOException, InterruptedException {
-        String version = earlierVersion();
-        Path checkout = Program.REPOSITORY.resolve(".shoal").resolve(version);
-        Path log = checkout.resolveSibling(version + ".log");
-        if (!Files.exists(checkout.resolve("shoal.jar"))) {
-            Files.createDirectories(checkout);
-            Path archive = directory.resolve("sources.tar");
-            assumeTrue(
-                    run(Program.REPOSITORY, log, "git", "archive", "--output", archive.toString(), version) == 0,
-                    "this clone lacks " + version);
-            assertEquals(0, run(checkout, log, "tar", "-xf", archive.toString()));
-            String jarModule = Files.exists(checkout.resolve("verticles/app")) ? "verticles/app" : "verticles";
-            assertEquals(
-                    0,
-                    run(checkout, log, "mvn", "-q", "-B", "-DskipTests", "-pl", jarModule, "-am", "package"),
-                    "see " + log);
-        }
-        return checkout;
-    }
-
-    private static int run(Path folder, Path log, String... command) throws IOException, InterruptedException {
-        var builder = new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
-        builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
-        builder.environment().put("MAVEN_BASEDIR", folder.toString()); // The old tree lies within today's.
-        return builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
-                .start()
-                .waitFor();
     }
 }

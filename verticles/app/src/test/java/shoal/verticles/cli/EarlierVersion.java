@@ -1,0 +1,83 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** A version whose programs and stores must go on working. Its jar is built from the history once, into the user's cache. */
+record EarlierVersion(Path checkout) {
+    /** It has profiles only, and speaks {@code shoal/1}. */
+    static final String FIRST = "4bd239e";
+
+    /** It has {@code up} and {@code join} too, and speaks {@code shoal/2}. */
+    static final String SECOND = "4afac4a9";
+
+    static EarlierVersion of(String revision) throws IOException, InterruptedException {
+        Path checkout = Files.createDirectories(PublishedModels.cache().resolve("shoal-" + revision));
+        Path jar = checkout.resolve("finished.jar");
+        if (!Files.exists(jar)) {
+            Path log = checkout.resolve("build.log");
+            Path archive = checkout.resolve("sources.tar");
+            assumeTrue(
+                    run(Program.REPOSITORY, log, "git", "archive", "--output", archive.toString(), revision) == 0,
+                    "this clone lacks " + revision);
+            assertEquals(0, run(checkout, log, "tar", "-xf", archive.toString()));
+            try (Stream<Path> all = Files.walk(checkout)) { // Compiling its tests would take a third of the time.
+                for (Path test : all.filter(
+                                path -> checkout.relativize(path).toString().matches(".*src.test.java.*\\.java"))
+                        .toList()) {
+                    Files.delete(test);
+                }
+            }
+            String module = Files.exists(checkout.resolve("verticles/app")) ? "verticles/app" : "verticles";
+            // Without the native kernels it computes the same bits in Java.
+            assertEquals(
+                    0,
+                    run(
+                            checkout,
+                            log,
+                            "mvn",
+                            "-q",
+                            "-B",
+                            "-DskipTests",
+                            "-Dmaven.antrun.skip",
+                            "-pl",
+                            module,
+                            "-am",
+                            "package"),
+                    "see " + log);
+            Files.move(checkout.resolve("shoal.jar"), jar, StandardCopyOption.ATOMIC_MOVE);
+        }
+        return new EarlierVersion(checkout);
+    }
+
+    /** The words that start it as a user would. */
+    List<String> command(String... arguments) {
+        return Stream.concat(
+                        Stream.of(
+                                Program.command("node").getFirst(),
+                                "-jar",
+                                checkout.resolve("finished.jar").toString()),
+                        Stream.of(arguments))
+                .toList();
+    }
+
+    String profile(String role) {
+        return checkout.resolve("config/" + role + ".json").toString();
+    }
+
+    private static int run(Path folder, Path log, String... command) throws IOException, InterruptedException {
+        var builder = new ProcessBuilder(command).directory(folder.toFile()).redirectErrorStream(true);
+        builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
+        builder.environment().put("MAVEN_BASEDIR", folder.toString()); // The build that runs this test has set another.
+        return builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
+                .start()
+                .waitFor();
+    }
+}
