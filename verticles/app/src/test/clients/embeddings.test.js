@@ -1,4 +1,4 @@
-// The SDKs against all-MiniLM-L6-v2. EmbeddingClientsIT serves it and sets SHOAL_URL.
+// The SDKs against all-MiniLM-L6-v2. PublishedSwarmIT serves it and sets SHOAL_URL.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ollama } from "ollama";

@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.library.TestModels.assertFails;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,13 +21,11 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.library.Answer;
 import shoal.library.AnswerStream;
 import shoal.library.Conversation;
-import shoal.library.MaxLength;
 import shoal.library.Options;
 import shoal.library.Shoal;
 import shoal.library.ShoalException.Reason;
 import shoal.library.TestModels;
 import shoal.library.Tool;
-import shoal.verticles.cli.files.Models;
 import tools.jackson.databind.JsonNode;
 
 /** The library gives the same answers from a file and from a swarm that {@code shoal up} serves. */
@@ -43,8 +39,6 @@ final class LibraryIT {
     }
 
     record Lamp(Room room, Optional<Boolean> on) {}
-
-    record City(String name, String country, @MaxLength(2) List<String> landmarks) {}
 
     static final class Weather {
         final List<String> asked = new ArrayList<>();
@@ -76,7 +70,7 @@ final class LibraryIT {
                 .connect();
     }
 
-    private static void assertAlike(Shoal local, Shoal swarm, Function<Shoal, Answer> call) {
+    static void assertAlike(Shoal local, Shoal swarm, Function<Shoal, Answer> call) {
         Function<Answer, List<Object>> essence = answer -> List.of(
                 answer.text(),
                 answer.finish(),
@@ -165,7 +159,7 @@ final class LibraryIT {
     }
 
     /** A swarm caches whole pages of 16 tokens. */
-    private static void assertKeepsCaches(Shoal model) {
+    static void assertKeepsCaches(Shoal model) {
         Options brief = Options.DEFAULT.maxTokens(8);
         Conversation first = model.conversation(List.of(), brief);
         Conversation second = model.conversation(List.of(), brief);
@@ -191,59 +185,5 @@ final class LibraryIT {
         assertEquals("TWO CITIES.I will look.Take an umbrella.", heard.toString());
         assertEquals(List.of("Oslo", "Tromsø"), weather.asked);
         assertFails(Reason.INVALID_REQUEST, "The template refuses this.", () -> model.chat("Raise."));
-    }
-
-    @Test
-    void publishedModels(@TempDir Path directory) throws Exception {
-        String miniLm = "sentence-transformers/all-MiniLM-L6-v2";
-        PublishedModels.requireSmol();
-        PublishedModels.require("hf.co/" + miniLm);
-        Path smol = Models.resolve(PublishedModels.SMOL);
-        Path embedder = Models.resolve("hf.co/" + miniLm);
-        try (var program = new Program(directory)) {
-            String address = up(program, directory, smol, embedder);
-            try (Shoal local = TestModels.open(smol);
-                    Shoal swarm = connect(address, smol)) {
-                assertAlike(
-                        local,
-                        swarm,
-                        model -> model.chat(
-                                "Why is the sky blue?",
-                                Options.DEFAULT.temperature(0.7).seed(1).maxTokens(30)));
-                Stream.of(local, swarm).forEach(LibraryIT::assertKnowsParis);
-            }
-            try (Shoal local = TestModels.open(embedder);
-                    Shoal swarm = connect(address, embedder)) {
-                Stream.of(local, swarm).forEach(model -> assertEmbedsAsPublished(model, miniLm));
-            }
-        }
-    }
-
-    private static void assertKnowsParis(Shoal model) {
-        Options greedy = Options.DEFAULT.temperature(0).maxTokens(100);
-        assertTrue(model.chat("What is the capital of France?", greedy).text().contains("Paris"));
-        assertKeepsCaches(model);
-        City city = model.chat("Describe Paris, the capital of France.", City.class, greedy);
-        assertEquals(
-                List.of("Paris", "FRANCE"), List.of(city.name(), city.country().toUpperCase(Locale.ROOT)));
-        assertTrue(city.landmarks().contains("Eiffel Tower"), city::toString);
-        var weather = new Weather();
-        model.chat("What is the weather in Paris?", greedy.tools(weather).toolUse(Options.ToolUse.FIRST));
-        assertEquals("Paris", weather.asked.getFirst());
-    }
-
-    /** The references are sentence-transformers' vectors, as halves in Base64. */
-    private static void assertEmbedsAsPublished(Shoal model, String name) {
-        JsonNode published = Program.JSON.readTree(LibraryIT.class.getResourceAsStream("/embeddings/published.json"));
-        List<float[]> vectors = model.embed(
-                published.path("texts").valueStream().map(JsonNode::asString).toList());
-        assertEquals(published.path(name).size(), vectors.size());
-        for (int i = 0; i < vectors.size(); i++) {
-            ByteBuffer halves =
-                    ByteBuffer.wrap(published.path(name).get(i).binaryValue()).order(ByteOrder.LITTLE_ENDIAN);
-            for (float value : vectors.get(i)) {
-                assertEquals(Float.float16ToFloat(halves.getShort()), value, 5e-4, "text " + i);
-            }
-        }
     }
 }

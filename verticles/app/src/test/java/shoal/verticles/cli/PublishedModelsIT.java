@@ -66,37 +66,6 @@ final class PublishedModelsIT {
         assertAlike(alone, run("demo", "--model", PublishedModels.SMOL, "--kill", "--json"));
     }
 
-    /** Its template knows no tools. */
-    @Test
-    @Tag("slow")
-    void smolLm2CallsAToolWhenItMust() throws Exception {
-        PublishedModels.requireSmol();
-        var up = program.start(
-                "up",
-                "up",
-                PublishedModels.SMOL,
-                "--port",
-                "0",
-                "--store",
-                "store",
-                "--listen-addr",
-                "127.0.0.1",
-                "--set",
-                "quic.port=0");
-        up.awaitLine("ready on ");
-        try (var api = new Streams(up.awaitLine("/v1").replaceFirst(".*http", "http"), 1)) {
-            JsonNode answer = Program.JSON.readTree(String.join("", api.chat("""
-                    {"messages": [{"role": "user", "content": "What is the weather in Oslo?"}], "temperature": 0, "max_tokens": 60,
-                     "tool_choice": "required", "tools": [{"type": "function", "function": {"name": "get_weather",
-                     "parameters": {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}}}]}""", Integer.MAX_VALUE)));
-            assertEquals(
-                    "{\"city\": \"Oslo\"}",
-                    answer.at("/choices/0/message/tool_calls/0/function/arguments")
-                            .asString(""),
-                    answer::toString);
-        }
-    }
-
     /** Its activations pass the largest value of F16. */
     @Test
     @Tag("slow")
