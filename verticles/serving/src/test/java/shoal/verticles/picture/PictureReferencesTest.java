@@ -2,6 +2,7 @@ package shoal.verticles.picture;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +21,7 @@ import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.bridge.kernel.opencl.OpenClProvider;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
@@ -53,6 +55,7 @@ class PictureReferencesTest {
     @Tag("slow")
     @Test
     void aDeviceGivesThemToo() throws IOException {
+        assumeFalse(new OpenClProvider().devices().isEmpty(), "no OpenCL device here; pocl-opencl-icd is one");
         for (JsonNode model : JsonMapper.shared()
                 .readTree(TinyModels.ofPictures("references.json"))
                 .get("models")) {
