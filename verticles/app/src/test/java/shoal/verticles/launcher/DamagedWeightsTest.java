@@ -65,7 +65,7 @@ class DamagedWeightsTest {
             assertTrue(
                     broken.at("/error/message").asString("").contains("stories.gguf is damaged on node"),
                     broken::toString);
-            swarm.log.awaitLine(".*stories.gguf is damaged: \\d+ of its \\d+ pieces .*");
+            swarm.log.awaitLine(".*stories.gguf is damaged: at least \\d+ of its \\d+ pieces .*");
             swarm.awaitReady("a");
             assertTrue(prefixes.stream().noneMatch(Files::exists), "prefixes on the disk are dropped");
             JsonNode again = complete(swarm);

@@ -17,6 +17,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bans;
@@ -43,6 +45,10 @@ final class Uploads {
     private final Context vertxContext;
     private final JoinedSets files;
     private final Catalog catalog;
+
+    /** The files that have had their warning. Requests that were under way would each repeat it. */
+    private final Set<Hash256> unreadable = new HashSet<>();
+
     private final MachineDriver<UploadScheduler.Input, UploadScheduler.Effect> scheduler;
     private final Map<NodeId, Requester> requesters = new HashMap<>();
     private final Map<PeerKey, NodeId> requesterIds = new HashMap<>();
@@ -315,7 +321,8 @@ final class Uploads {
                     if (stopped) { // A worker was interrupted, and the piece is no longer needed.
                         return;
                     }
-                    LOG.warn("[TORRENT] cannot read a piece: {}", failure.getMessage());
+                    LOG.atLevel(unreadable.add(asked.piecesRoot()) ? Level.WARN : Level.DEBUG)
+                            .log("[TORRENT] cannot read a piece: {}", failure.getMessage());
                     request.session.refuse(asked, ErrorCode.NOT_FOUND);
                     catalog.recheck(asked.piecesRoot());
                 })

@@ -3,10 +3,14 @@ package shoal.verticles.scrub;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.Hash256;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -27,6 +31,10 @@ public final class ScrubVerticle extends VerticleBase {
 
     private static final long RETRY_MILLIS = 1_000;
 
+    /** Damage is often found piece by piece, and one warning is enough for all of them. */
+    private static final long QUIET_MILLIS = 60_000;
+
+    private final Set<Hash256> reported = ConcurrentHashMap.newKeySet();
     private final CommandBus bus;
     private final Integrity integrity;
     private final BooleanSupplier idle;
@@ -60,10 +68,15 @@ public final class ScrubVerticle extends VerticleBase {
     }
 
     private void publish(Damage damage) {
-        LOG.warn(
-                "{}. {} fetched again when needed. Check this disk; if no other machine has the file, download it again.",
-                damage.describe(),
-                damage.pieces().count() == 1 ? "It is" : "They are");
+        Hash256 root = damage.file().piecesRoot();
+        boolean isNews = reported.add(root);
+        if (isNews) {
+            vertx.setTimer(QUIET_MILLIS, _ -> reported.remove(root));
+        }
+        LOG.atLevel(isNews ? Level.WARN : Level.DEBUG)
+                .log(
+                        "{}. Shoal fetches what it needs again. Check this disk; if no source has the file, replace it.",
+                        damage.describe());
         bus.tell(
                 Addresses.FILE_DAMAGED,
                 new Local.FileDamaged(damage.file(), damage.path(), damage.usedAs(), damage.wasInUse()));

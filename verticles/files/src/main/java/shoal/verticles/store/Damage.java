@@ -16,7 +16,7 @@ public record Damage(Metainfo file, Path path, Bitfield pieces, Hash256 usedAs, 
     public String describe() {
         int count = pieces.count();
         String name = path.endsWith(file.name()) ? path.toString() : file.name() + " (" + path + ")";
-        return name + " is damaged: " + count + " of its " + pieces.size() + " pieces "
+        return name + " is damaged: at least " + count + " of its " + pieces.size() + " pieces "
                 + (count == 1 ? "does not match its hash" : "do not match their hashes");
     }
 }

@@ -146,7 +146,7 @@ class RottenFileTest {
         seeder.close();
         assertTrue(seeder.server.sentBytes() - sent <= (alsoHeader ? 2 : 1) * model.pieceLength());
         assertTrue(found.stream().noneMatch(Damage::wasInUse));
-        assertTrue(found.peek().describe().matches(".*stories.gguf.* is damaged: 1 of its 86 pieces .*"));
+        assertTrue(found.peek().describe().matches(".*stories.gguf.* is damaged: at least 1 of its 86 pieces .*"));
         node.close();
         assertSound(peer("node"));
     }

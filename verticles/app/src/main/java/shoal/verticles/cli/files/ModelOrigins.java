@@ -1,12 +1,16 @@
 package shoal.verticles.cli.files;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.hash.BlockHashers;
 import shoal.codec.base.ByteRange;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
@@ -32,23 +36,33 @@ public final class ModelOrigins {
 
     private final Map<String, String> environment;
     private final FileHasher hasher;
+    private final Set<Hash256> begun = ConcurrentHashMap.newKeySet();
 
     public ModelOrigins(Map<String, String> environment) {
         this.environment = environment;
         hasher = new FileHasher(BlockHashers.best());
     }
 
-    /** It blocks, and logs the outcome. Several roles may report the same file, so calls take turns. */
-    public synchronized void restore(Path damaged, Metainfo metainfo) {
+    /** It blocks, and logs the outcome. Several roles report a file, often piece by piece, so it ignores a file that it works on or has given up. */
+    public void restore(Path damaged, Metainfo metainfo) {
+        // The store repairs its own files, and moves them for that.
+        if (!Files.exists(damaged) || !begun.add(metainfo.piecesRoot())) {
+            return;
+        }
         Pieces pieces = metainfo.pieces();
         FileRepair.Check check = copy -> hasher.wrongPieces(copy, metainfo).stream()
                 .map(piece -> new ByteRange(pieces.offsetOf(piece), pieces.sizeOf(piece)))
                 .toList();
         try {
             var repair = new FileRepair(damaged.toRealPath(), check);
-            if (!check.wrongRanges(repair.file()).isEmpty()
+            boolean isSound = check.wrongRanges(repair.file()).isEmpty();
+            if (!isSound
                     && (WebModel.restore(repair, environment) || new CacheRepair(environment, QUIET).restore(repair))) {
                 LOG.warn("{} is sound again.", repair.file());
+                isSound = true;
+            }
+            if (isSound) {
+                begun.remove(metainfo.piecesRoot());
             }
         } catch (IOException failure) {
             warn(damaged, WebClient.reason(failure));
