@@ -17,7 +17,8 @@ public enum ErrorCode {
     LOST(12, "A machine that the request needed is gone."),
     NOT_ALLOWED(13, "The peer does not accept this from the sender."),
     ELSEWHERE(14, "Another peer was given this piece; ask there first."),
-    WAITING(15, "The sequence waits for experts that are on their way.");
+    WAITING(15, "The sequence waits for experts that are on their way."),
+    MEMORY(16, "The peer has too little memory for these layers.");
 
     private final int number;
     private final String sentence;
