@@ -17,7 +17,9 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.UncodedFailures;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.json.JsonFactory;
@@ -77,6 +79,10 @@ public final class EnvelopeCodec {
                 json.put("request_id", failure.requestId());
                 json.put("status", "error");
                 json.put("error", failure.error());
+                if (failure.code() != ErrorCode.INTERNAL
+                        || UncodedFailures.ofCommand(failure.error()) != ErrorCode.INTERNAL) {
+                    json.put("code", failure.code().number());
+                }
             }
         }
         String text = JSON.writeValueAsString(json);
@@ -463,8 +469,8 @@ public final class EnvelopeCodec {
             Fields params = json.objectOrEmpty("params");
             return new Envelope.Request(requestId, from, to, command(command, params));
         } catch (MalformedException | IllegalArgumentException refused) {
-            throw new BadRequestException(
-                    new Envelope.Failure(command, requestId, String.valueOf(refused.getMessage())));
+            throw new BadRequestException(new Envelope.Failure(
+                    command, requestId, String.valueOf(refused.getMessage()), ErrorCode.MALFORMED));
         }
     }
 
@@ -477,7 +483,11 @@ public final class EnvelopeCodec {
         try {
             return switch (status) {
                 case "success" -> new Envelope.Success(command, requestId, result(command, json.object("result")));
-                case "error" -> new Envelope.Failure(command, requestId, json.text("error"));
+                case "error" ->
+                    json.has("code")
+                            ? new Envelope.Failure(
+                                    command, requestId, json.text("error"), ErrorCode.ofNumber(json.integer("code")))
+                            : new Envelope.Failure(command, requestId, json.text("error"));
                 default -> throw new MalformedException("status is '" + status + "', allowed are success, error");
             };
         } catch (IllegalArgumentException refused) {

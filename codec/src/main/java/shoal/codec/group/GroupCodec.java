@@ -12,7 +12,9 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.UncodedFailures;
 
 /** {@link GroupMessage}s to frames and back; docs/PROTOCOL.md has the layout. */
 public final class GroupCodec {
@@ -187,7 +189,11 @@ public final class GroupCodec {
     }
 
     private static String trouble(ByteCursor in) {
-        return in.readText("trouble", GroupMessage.MAX_TEXT_BYTES);
+        String trouble = in.readText("trouble", GroupMessage.MAX_TEXT_BYTES);
+        // An old leader reports its helper's refusal whole, with the helper's name before it.
+        return UncodedFailures.ofInvitation(ErrorCode.NOT_FOUND, trouble) == ErrorCode.WAITING
+                ? GroupMessage.Standing.FETCHING
+                : trouble;
     }
 
     private static GroupFigures figures(ByteCursor in) {

@@ -45,13 +45,18 @@ public sealed interface GroupMessage {
      * @param unlinked comes with the figures: why each helper is not linked, in the order of the deal; empty for a linked one
      */
     record Standing(String trouble, long tokens, @Nullable GroupFigures figures, List<String> unlinked) {
-        /** A helper's trouble until it holds its rows. */
+        /** A helper's trouble until it holds its rows. A report cannot take further fields, so this value stands for a code and must not change. */
         public static final String FETCHING = "it still fetches its rows";
 
         public Standing {
             unlinked = List.copyOf(unlinked);
             Bounds.requireText("trouble", trouble, MAX_TEXT_BYTES);
             unlinked.forEach(why -> Bounds.requireText("trouble", why, MAX_TEXT_BYTES));
+        }
+
+        /** Whether a trouble, a member's own or one that its leader reports, is {@link #FETCHING}. */
+        public static boolean isFetching(String trouble) {
+            return FETCHING.equals(trouble);
         }
 
         /** A member that has no figures. */

@@ -19,6 +19,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Holdings.Holding;
+import shoal.codec.wire.ErrorCode;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
@@ -89,6 +90,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
         @Nullable String failure;
 
+        /** The layers whose load is that failure, if their node had no room for them. */
+        @Nullable Holding tooLarge;
+
         /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
@@ -153,6 +157,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private String waitingFor = "the bootstrap";
     private String toldWaiting = "";
     private @Nullable String trouble;
+
+    /** As {@link Job#tooLarge}, of the job that failed with {@link #trouble}. */
+    private @Nullable Holding troubleTooLarge;
+
     private boolean troubleIsMemory;
 
     /** @param answers a gauge of the answers that run or wait */
@@ -233,7 +241,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             case UpkeepInput.NotPlanned refusal -> notPlanned(refusal);
             case UpkeepInput.Usable(long ticket) -> usable(ticket);
             case UpkeepInput.Loaded(long ticket) -> transferred(ticket, null);
-            case UpkeepInput.NotLoaded(long ticket, String why) -> transferred(ticket, why);
+            case UpkeepInput.NotLoaded refusal -> transferred(refusal.ticket(), refusal);
             case UpkeepInput.Passed(Epoch epoch) -> passed(epoch);
             case UpkeepInput.NotPassed(Epoch epoch, String why) -> notPassed(epoch, why);
             case UpkeepInput.Tick() -> tick();
@@ -313,7 +321,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Map<Long, Transfer> open = new LinkedHashMap<>(transfers);
         open.forEach((ticket, transfer) -> {
             if (transfer.holding().node().equals(node)) {
-                transferred(ticket, lost);
+                transferred(ticket, new UpkeepInput.NotLoaded(ticket, lost, ErrorCode.LOST));
             }
         });
         tend();
@@ -714,7 +722,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     /** @param failure null if the load or unload succeeded */
-    private void transferred(long ticket, @Nullable String failure) {
+    private void transferred(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
         Transfer transfer = transfers.remove(ticket);
         if (transfer == null) {
             return;
@@ -728,13 +736,14 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (transfer.purpose() == Purpose.SPARE) {
             holdings().made(holding, failure == null);
             if (failure != null) {
-                note(true, "a spare for layers " + holding.layers() + " is missing: " + failure);
+                note(true, "a spare for layers " + holding.layers() + " is missing: " + failure.why());
             }
         }
         Job running = job;
         if (running != null && running.awaited.remove(ticket)) {
-            if (transfer.purpose() == Purpose.STAGE && running.failure == null) {
-                running.failure = failure;
+            if (transfer.purpose() == Purpose.STAGE && running.failure == null && failure != null) {
+                running.failure = failure.why();
+                running.tooLarge = failure.code() == ErrorCode.MEMORY ? holding : null;
             }
             usable(ticket);
             proceed(running);
@@ -826,7 +835,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         job = null;
         untidy = true;
         if (serving != null
-                && isForLackOfMemory(why)
+                && failed.tooLarge != null
                 && roster.leaving().stream().anyMatch(serving::runsOn)) {
             interrupt(
                     serving,
@@ -838,7 +847,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             retryNanos = after(RETRY);
         } else if (!failed.outdated && !failed.moves) {
             // When a node's refusal comes again, the planner has found no other node.
-            boolean lacksMemory = impossible || why.equals(trouble) && isForLackOfMemory(why);
+            boolean lacksMemory =
+                    impossible || trouble != null && failed.tooLarge != null && failed.tooLarge.equals(troubleTooLarge);
             if (!why.equals(trouble)) {
                 note(
                         true,
@@ -846,6 +856,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                                 + " ms.");
             }
             trouble = why;
+            troubleTooLarge = failed.tooLarge;
             troubleIsMemory = lacksMemory;
             if (interrupted != null && lacksMemory) {
                 tellWaiting(
@@ -853,11 +864,6 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             retryNanos = after(RETRY);
         }
-    }
-
-    /** A node's refusal comes as text. */
-    private static boolean isForLackOfMemory(String refusal) {
-        return refusal.contains("compute.memoryBytes");
     }
 
     private void use(Way way, Job running) {

@@ -4,6 +4,8 @@ import java.util.List;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.UncodedFailures;
 
 /** What can happen to {@link Upkeep}. */
 public sealed interface UpkeepInput {
@@ -57,7 +59,13 @@ public sealed interface UpkeepInput {
     /** A load or an unload is done. */
     record Loaded(long ticket) implements UpkeepInput {}
 
-    record NotLoaded(long ticket, String why) implements UpkeepInput {}
+    /** @param code {@link ErrorCode#MEMORY} if the node has no room for the layers */
+    record NotLoaded(long ticket, String why, ErrorCode code) implements UpkeepInput {
+        /** For a refusal that came without a code. */
+        public NotLoaded(long ticket, String why) {
+            this(ticket, why, UncodedFailures.ofCommand(why));
+        }
+    }
 
     /** The canary token has passed every stage. */
     record Passed(Epoch epoch) implements UpkeepInput {}

@@ -19,6 +19,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -278,5 +279,29 @@ class EnvelopeCodecTest {
     private static void same(String expected, Envelope envelope) {
         var json = JsonMapper.shared();
         assertEquals(json.readTree(expected), json.readTree(EnvelopeCodec.write(envelope)));
+    }
+
+    @Test
+    void aFailureKeepsItsCodeWhateverItsText() {
+        for (ErrorCode code : ErrorCode.values()) {
+            for (String text : List.of("no room", "raise compute.memoryBytes")) {
+                var failure = new Envelope.Failure("LOAD_SHARD", "r", text, code);
+                assertEquals(failure, EnvelopeCodec.readReply(EnvelopeCodec.write(failure)));
+            }
+        }
+    }
+
+    @Test
+    void aFailureOfAnOldPeerGetsItsCodeFromItsTextAndAnUnknownCodeIsInternal() {
+        String reply = "{\"command\": \"LOAD_SHARD\", \"status\": \"error\", \"error\": %s}";
+        Map.of(
+                        "\"Use more shards, a shorter compute.contextLength, or a larger compute.memoryBytes.\"",
+                        ErrorCode.MEMORY,
+                        "\"no seeder\"",
+                        ErrorCode.INTERNAL,
+                        "\"compute.memoryBytes\", \"code\": 999",
+                        ErrorCode.INTERNAL)
+                .forEach((rest, code) -> assertEquals(
+                        code, ((Envelope.Failure) EnvelopeCodec.readReply(reply.formatted(rest))).code(), rest));
     }
 }

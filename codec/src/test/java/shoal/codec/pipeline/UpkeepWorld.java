@@ -21,6 +21,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
+import shoal.codec.wire.ErrorCode;
 
 /**
  * Machines in virtual time around the real {@link Upkeep}, {@link Liveness} and planner. Loading and canaries take their time, a node
@@ -279,7 +280,7 @@ final class UpkeepWorld {
                     .mapToLong(parts::weights)
                     .sum();
             if (!here && taken + parts.weights(layers) > node.memory) {
-                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it needs a larger compute.memoryBytes"));
+                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
             } else {
                 node.loaded.add(layers);
                 node.measured = true;

@@ -12,6 +12,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
 /** The event bus as Shoal uses it: bounded JSON text between machines, records within one. */
@@ -122,21 +124,22 @@ public final class CommandBus {
                 .map(message -> message.body())
                 .recover(failure -> Future.failedFuture(
                         failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.RECIPIENT_FAILURE
-                                ? new LocalFailure(messageOf(reply))
+                                ? new LocalFailure(ErrorCode.ofNumber(reply.failureCode()), messageOf(reply))
                                 : failure));
     }
 
-    /** Answers at a local address. A failure's message becomes the asker's {@link LocalFailure}. */
+    /** Answers at a local address. A failure's code and message become the asker's {@link LocalFailure}. */
     public <Q, A> void answerLocally(Addresses.Ask<Q, A> address, Function<Q, Future<? extends A>> handler) {
         vertx.eventBus().<Q>localConsumer(address.name(), message -> {
             Future<? extends A> answer;
             try {
                 answer = handler.apply(message.body());
-            } catch (RuntimeException failure) {
+            } catch (RuntimeException | Error failure) { // The asker would otherwise wait for days.
                 answer = Future.failedFuture(failure);
             }
             answer.onSuccess(value -> message.reply(value, new DeliveryOptions().setCodecName(LocalCodec.NAME)))
-                    .onFailure(failure -> message.fail(FAILED, messageOf(failure)));
+                    .onFailure(failure ->
+                            message.fail(CommandException.codeOf(failure).number(), messageOf(failure)));
         });
     }
 
@@ -160,11 +163,11 @@ public final class CommandBus {
     }
 
     /** Another verticle of this process could not do what it was asked; the message is for the reader. */
-    public static final class LocalFailure extends RuntimeException {
+    public static final class LocalFailure extends CommandException {
         private static final long serialVersionUID = 1L;
 
-        public LocalFailure(String message) {
-            super(message);
+        public LocalFailure(ErrorCode code, String message) {
+            super(code, message);
         }
     }
 }

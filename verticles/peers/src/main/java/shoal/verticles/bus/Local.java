@@ -422,8 +422,11 @@ public sealed interface Local {
     /** Which node runs which layers, and with which kernels. */
     record StageRun(NodeId node, LayerRange layers, String kernels) {}
 
-    /** @param reason why no request can go on until a node joins; empty when that is over */
-    record Waiting(String reason) implements Local {}
+    /**
+     * @param reason why no request can go on until a node joins; empty when that is over
+     * @param byWaking whether the waking of nodes tells it, and not the placement
+     */
+    record Waiting(String reason, boolean byWaking) implements Local {}
 
     /** A request has come while the swarm is not ready. */
     record NeedNodes() implements Local {}

@@ -55,7 +55,7 @@ final class Sleepers {
     private @Nullable Set<NodeId> computed;
 
     private String ownReason = "";
-    private String lastOwnReason = "";
+
     private String coordinatorsReason = "";
     private boolean isProbing;
 
@@ -84,7 +84,7 @@ final class Sleepers {
             peers.connected().onSuccess(all -> all.forEach(peer -> askOffer(peer, OFFER_TIMEOUT)));
         });
         bus.listen(Addresses.WAITING, news -> {
-            if (news.reason().isEmpty() || !news.reason().equals(lastOwnReason)) {
+            if (news.reason().isEmpty() || !news.byWaking()) {
                 coordinatorsReason = news.reason();
             }
         });
@@ -181,13 +181,13 @@ final class Sleepers {
             case Waking.Effect.Waits(String reason) -> {
                 LOG.info("{}", reason);
                 ownReason = reason;
-                lastOwnReason = reason;
-                bus.tell(Addresses.WAITING, new Local.Waiting(reason));
+
+                bus.tell(Addresses.WAITING, new Local.Waiting(reason, true));
                 held.forEach(request -> request.waits().accept(reason));
             }
             case Waking.Effect.Over(boolean isReady) -> {
                 if (!ownReason.isEmpty()) {
-                    bus.tell(Addresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason));
+                    bus.tell(Addresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason, true));
                     if (!isReady) {
                         LOG.warn(
                                 !wasSent

@@ -16,6 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
@@ -90,7 +91,8 @@ public final class CommandVerticle extends VerticleBase {
         String name = request.command().name();
         return carryOut(request.command())
                 .map(result -> (Envelope) new Envelope.Success(name, request.requestId(), result))
-                .otherwise(failure -> new Envelope.Failure(name, request.requestId(), explain(name, failure)))
+                .otherwise(failure -> new Envelope.Failure(
+                        name, request.requestId(), explain(name, failure), CommandException.codeOf(failure)))
                 .map(EnvelopeCodec::write);
     }
 

@@ -16,6 +16,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
+import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.CommandBus;
 
 /** Sends commands to nodes and reads their replies. One event loop. */
@@ -34,7 +35,7 @@ final class Commands {
         private static final long serialVersionUID = 1L;
 
         SilentException(String message) {
-            super(message);
+            super(ErrorCode.LOST, message);
         }
     }
 
@@ -50,7 +51,8 @@ final class Commands {
                 .map(text -> switch (EnvelopeCodec.readReply(text)) {
                     case Envelope.Success success -> result.cast(success.result());
                     case Envelope.Failure failure ->
-                        throw new CommandException("node " + node.toShortHex() + ": " + failure.error());
+                        throw new CommandException(
+                                failure.code(), "node " + node.toShortHex() + ": " + failure.error());
                     case Envelope.Request other ->
                         throw new CommandException("node " + node.toShortHex() + " answered with a request");
                 })

@@ -62,7 +62,7 @@ final class GroupStates {
         if (trouble.isEmpty()) {
             return share > 0 ? Part.HELPING : Part.WAITING;
         }
-        return trouble.contains(Standing.FETCHING) ? Part.FETCHING : Part.UNLINKED;
+        return Standing.isFetching(trouble) ? Part.FETCHING : Part.UNLINKED;
     }
 
     private static GroupFigures alone(int size) {

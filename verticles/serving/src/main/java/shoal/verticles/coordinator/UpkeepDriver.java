@@ -185,20 +185,17 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable
-    Model model() {
+    @Nullable Model model() {
         return model;
     }
 
     /** As {@link Upkeep#ready}. */
-    @Nullable
-    Pipeline pipeline() {
+    @Nullable Pipeline pipeline() {
         return pipelineOf(upkeep.ready());
     }
 
     /** As {@link Upkeep#accepting}. */
-    @Nullable
-    Pipeline accepting() {
+    @Nullable Pipeline accepting() {
         return pipelineOf(upkeep.accepting());
     }
 
@@ -381,7 +378,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
             case UpkeepEffect.StandBy(var spares) -> generations.standBy(known(), members.contacts(spares));
             case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes);
             case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
-            case UpkeepEffect.Waiting(String reason) -> bus.tell(Addresses.WAITING, new Local.Waiting(reason));
+            case UpkeepEffect.Waiting(String reason) -> bus.tell(Addresses.WAITING, new Local.Waiting(reason, false));
             case UpkeepEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? org.slf4j.event.Level.WARN : org.slf4j.event.Level.INFO)
                         .log("{}", text);
@@ -461,7 +458,8 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     private void transfer(long ticket, Future<?> done) {
         done.onSuccess(_ -> feed(new UpkeepInput.Loaded(ticket)))
-                .onFailure(failure -> feed(new UpkeepInput.NotLoaded(ticket, String.valueOf(failure.getMessage()))));
+                .onFailure(failure -> feed(new UpkeepInput.NotLoaded(
+                        ticket, String.valueOf(failure.getMessage()), CommandException.codeOf(failure))));
     }
 
     private void prove(Way way, Function<Pipeline, Future<Void>> canary) {

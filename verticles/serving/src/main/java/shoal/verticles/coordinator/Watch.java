@@ -21,6 +21,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.DialFailure;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 
@@ -251,7 +252,7 @@ final class Watch {
             wires.connect(port, host)
                     .onFailure(failure -> {
                         wiring = false;
-                        boolean refused = String.valueOf(failure.getMessage()).contains("refused");
+                        boolean refused = DialFailure.of(failure) == DialFailure.REFUSED;
                         if (broken && refused && !stopped) {
                             driver.feed(new Liveness.Input.Ended());
                         } else {

@@ -51,6 +51,6 @@ final class WholeAnswer implements Generations.Listener {
 
     @Override
     public void failed(ErrorCode code, String message) {
-        answered.tryFail(new CommandException(message));
+        answered.tryFail(new CommandException(code, message));
     }
 }

@@ -29,7 +29,6 @@ import shoal.verticles.store.ShardStore;
 
 /** Keeps this node in the groups that coordinators have ordered. An order ends with the coordinator's connection. */
 public final class GroupVerticle extends VerticleBase {
-    static final String NO_ORDERS = "it has no such orders yet";
 
     private static final long TEND_MILLIS = 500;
 
@@ -90,7 +89,8 @@ public final class GroupVerticle extends VerticleBase {
             Future.succeededFuture()
                     .compose(_ -> answer(stream.peer(), GroupCodec.read(frame)))
                     .onSuccess(reply -> stream.send(GroupCodec.write(reply)).onComplete(_ -> stream.end()))
-                    .onFailure(failure -> stream.refuse(ErrorCode.NOT_FOUND, String.valueOf(failure.getMessage())));
+                    .onFailure(failure ->
+                            stream.refuse(CommandException.codeOf(failure), String.valueOf(failure.getMessage())));
         });
     }
 
@@ -183,7 +183,12 @@ public final class GroupVerticle extends VerticleBase {
                 return helping;
             }
         }
-        throw new CommandException(NO_ORDERS);
+        throw noOrders();
+    }
+
+    /** An old leader looks for these very words. */
+    static CommandException noOrders() {
+        return new CommandException(ErrorCode.NOT_READY, "it has no such orders yet");
     }
 
     /** Cuts a trouble to what a message takes, at up to four bytes a character. */

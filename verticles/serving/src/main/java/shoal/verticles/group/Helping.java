@@ -18,11 +18,11 @@ import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.Deal;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.wire.ErrorCode;
 import shoal.verticles.mesh.MeshPort;
 
 /** Helps with another node's stage: fetches its rows, joins the leader's mesh, and computes on a thread of its own. */
 final class Helping implements Membership {
-    static final String FETCHING = GroupMessage.Standing.FETCHING;
 
     private static final Logger LOG = LoggerFactory.getLogger(Helping.class);
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -102,16 +102,16 @@ final class Helping implements Membership {
     private String trouble() {
         return file.succeeded()
                 ? ""
-                : file.failed() ? String.valueOf(file.cause().getMessage()) : FETCHING;
+                : file.failed() ? String.valueOf(file.cause().getMessage()) : GroupMessage.Standing.FETCHING;
     }
 
     /** Leaves the present mesh, and gets ready for the next. */
     Future<GroupMessage> invite(GroupMessage.Invite invite) {
         if (!invite.deal().equals(group.deal()) || invite.rank() != rank) {
-            throw new CommandException(GroupVerticle.NO_ORDERS);
+            throw GroupVerticle.noOrders();
         }
         if (!file.succeeded()) {
-            throw new CommandException(trouble());
+            throw new CommandException(file.failed() ? ErrorCode.INTERNAL : ErrorCode.WAITING, trouble());
         }
         leave();
         HelperFile held = file.result();

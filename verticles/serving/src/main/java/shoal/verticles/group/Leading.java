@@ -30,8 +30,11 @@ import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.UncodedFailures;
 import shoal.verticles.mesh.MeshPort;
+import shoal.verticles.peer.PeerRefusedException;
 
 /**
  * Leads the group of one of this node's stages. It builds a mesh of the helpers that are ready, and a new one when that breaks or another
@@ -159,7 +162,7 @@ final class Leading implements Membership {
                                 new StageHelpers.Member(
                                         group.members().get(rank).id(), listening.exact()));
                     })
-                    .onFailure(failure -> troubled(rank, String.valueOf(failure.getMessage()))));
+                    .onFailure(failure -> troubled(rank, failure)));
         }
         return Future.join(asked).otherwiseEmpty();
     }
@@ -237,8 +240,13 @@ final class Leading implements Membership {
         return since == null || System.nanoTime() - since > RETRY_NANOS;
     }
 
-    private void troubled(int rank, String why) {
-        boolean passes = why.contains(Helping.FETCHING) || why.contains(GroupVerticle.NO_ORDERS);
+    private void troubled(int rank, Throwable failure) {
+        String told = String.valueOf(failure.getMessage());
+        ErrorCode code = failure instanceof PeerRefusedException refusal
+                ? UncodedFailures.ofInvitation(refusal.code(), told)
+                : ErrorCode.INTERNAL;
+        boolean passes = code == ErrorCode.WAITING || code == ErrorCode.NOT_READY;
+        String why = code == ErrorCode.WAITING ? GroupMessage.Standing.FETCHING : told;
         if (!passes) {
             failedNanos.put(rank, System.nanoTime());
         }

@@ -34,11 +34,13 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -324,7 +326,7 @@ public final class StageHost implements AutoCloseable {
      *
      * @throws IOException if the file can't be read, or the rest of it won't come
      * @throws shoal.codec.base.MalformedException if it is no shard that can run here
-     * @throws IllegalStateException if there is too little memory; the message names both numbers
+     * @throws CommandException with {@link ErrorCode#MEMORY} if there is too little; the message names both numbers
      */
     public Local.LoadedShard open(Local.OpenStage wish) throws IOException {
         return open(wish, null);
@@ -485,15 +487,17 @@ public final class StageHost implements AutoCloseable {
             taken -= experts.yieldedBytes(wish, limits);
         }
         if (needed > memoryBytes - taken) {
-            throw new IllegalStateException(String.format(
-                    java.util.Locale.ROOT,
-                    "layers %s need %,d bytes for weights and a context of %,d, this node has %,d left of %,d. "
-                            + "Use more shards, a shorter compute.contextLength, or a larger compute.memoryBytes.",
-                    layers,
-                    needed,
-                    context,
-                    memoryBytes - taken,
-                    memoryBytes));
+            throw new CommandException(
+                    ErrorCode.MEMORY,
+                    String.format(
+                            java.util.Locale.ROOT,
+                            "layers %s need %,d bytes for weights and a context of %,d, this node has %,d left of %,d. "
+                                    + "Use more shards, a shorter compute.contextLength, or a larger compute.memoryBytes.",
+                            layers,
+                            needed,
+                            context,
+                            memoryBytes - taken,
+                            memoryBytes));
         }
         reservedBytes += needed;
         return new Reserved(needed, limits);

@@ -21,8 +21,10 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
+import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
 
@@ -69,7 +71,9 @@ class StageHostTest {
         }
         try (var host =
                 new StageHost(profile.set("compute.contextLength=20000").read().compute())) {
-            assertThrows(IllegalStateException.class, () -> host.open(wish));
+            assertEquals(
+                    ErrorCode.MEMORY,
+                    assertThrows(CommandException.class, () -> host.open(wish)).code());
         }
     }
 

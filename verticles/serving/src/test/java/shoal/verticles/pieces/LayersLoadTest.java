@@ -29,6 +29,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.Gguf;
@@ -41,6 +42,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
@@ -247,6 +249,7 @@ class LayersLoadTest {
             node.hint(seeder.contact());
             var refused = assertThrows(
                     CompletionException.class, () -> load(node, 3, new LayerRange(0, 7), file.piecesRoot()));
+            assertEquals(ErrorCode.MEMORY, CommandException.codeOf(refused.getCause()));
             assertTrue(
                     String.valueOf(refused.getCause().getMessage()).contains("compute.memoryBytes"),
                     refused.getCause()::getMessage);
