@@ -81,11 +81,9 @@ final class Connections {
         }
         wire.closed().onSuccess(why -> {
             if (!wire.isAdmitted()) {
-                upgradeRefused |= initiator && why.equals("closed the connection");
-                ended(
-                        dialled,
-                        why.equals("closed the connection") ? "closed the TCP connection before the handshake" : why,
-                        null);
+                boolean hungUp = initiator && wire.wasEndedByPeer();
+                upgradeRefused |= hungUp;
+                ended(dialled, hungUp ? "closed the TCP connection before the handshake" : why, null);
             }
         });
         if (initiator) {

@@ -51,6 +51,7 @@ final class PeerWire {
     private boolean admitted;
     private boolean reading;
     private boolean malformed;
+    private boolean endedByPeer;
     private long heardNanos = openedNanos;
     private long sentNanos = openedNanos;
     private long usedNanos = openedNanos;
@@ -65,7 +66,10 @@ final class PeerWire {
     }
 
     void start() {
-        stream.onClose(closed::tryComplete);
+        stream.onClose(why -> {
+            endedByPeer |= !isClosed();
+            closed.tryComplete(why);
+        });
         stream.onBytes(this::read);
     }
 
@@ -86,6 +90,11 @@ final class PeerWire {
 
     boolean isClosed() {
         return closed.future().isComplete();
+    }
+
+    /** Whether the stream ended before this side closed it. */
+    boolean wasEndedByPeer() {
+        return endedByPeer;
     }
 
     /** Whether it was closed for bytes that no honest peer sends. */
