@@ -21,6 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
+import shoal.verticles.peer.DialFailure;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
@@ -149,10 +150,10 @@ final class BusReach extends VerticleBase {
     }
 
     private static String cause(Throwable failure) {
-        String message = String.valueOf(failure.getMessage());
-        if (message.contains("timed out")) {
-            return "no answer in " + DIAL_TIMEOUT.toSeconds() + " s";
-        }
-        return message.contains("refused") ? "connection refused" : "unreachable";
+        return switch (DialFailure.of(failure)) {
+            case TIMED_OUT -> "no answer in " + DIAL_TIMEOUT.toSeconds() + " s";
+            case REFUSED -> "connection refused";
+            case UNREACHABLE -> "unreachable";
+        };
     }
 }

@@ -22,8 +22,10 @@ import io.vertx.core.net.QuicStream;
 import io.vertx.core.net.ServerSSLOptions;
 import io.vertx.core.net.SocketAddress;
 import io.vertx.core.net.TrustOptions;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -283,11 +285,20 @@ public final class QuicEndpoint implements Peers {
     private static String unusable(Endpoint bind, Throwable failure) {
         boolean isUnknown = new InetSocketAddress(bind.host(), bind.port()).isUnresolved();
         String why = isUnknown ? "there is no host by that name" : rootMessage(failure);
-        boolean isElsewhere = isUnknown || why.contains("assign requested address"); // EADDRNOTAVAIL
+        boolean isElsewhere = isUnknown || !canBindAnyPort(bind);
         return "UDP " + bind + " cannot be used: " + why
                 + (isElsewhere
                         ? ". Name an address of this machine with --listen-addr, or 0.0.0.0 for all."
                         : ". Choose another with --port, or 0 for any free one.");
+    }
+
+    /** Tells a foreign address from a taken port. Java has one exception for both, worded in the user's language. */
+    private static boolean canBindAnyPort(Endpoint bind) {
+        try (var _ = new DatagramSocket(new InetSocketAddress(bind.host(), 0))) {
+            return true;
+        } catch (SocketException foreign) {
+            return false;
+        }
     }
 
     /** An endpoint on loopback alone speaks with no other machine; all others keep to what any network carries. */
