@@ -130,4 +130,12 @@ final class GrowingSwarmTest {
         world.run(5);
         assertEquals(List.of(UpkeepWorld.id(0)), nodes(world));
     }
+
+    @Test
+    void aNodeThatKeepsRefusingForItsMemoryMakesTheSwarmWaitForAnother() {
+        var world = new UpkeepWorld(1, 4, false, new Upkeep.Settings(1, false, null), Privacy.NONE);
+        world.join(MODEL).occupied = MODEL;
+        world.run(30);
+        assertTrue(world.upkeep.waitsForNodes(), world.upkeep::whyNotReady);
+    }
 }

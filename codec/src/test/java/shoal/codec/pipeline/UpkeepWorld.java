@@ -58,6 +58,9 @@ final class UpkeepWorld {
         final long memory;
         long layerNanos = 1_000_000;
 
+        /** What other work takes of its memory, which the planner does not know. */
+        long occupied;
+
         /** One way, to every other machine. */
         long distanceNanos;
 
@@ -279,7 +282,7 @@ final class UpkeepWorld {
                     .filter(other -> other.last() < layers.first() || other.first() > layers.last())
                     .mapToLong(parts::weights)
                     .sum();
-            if (!here && taken + parts.weights(layers) > node.memory) {
+            if (!here && taken + parts.weights(layers) > node.memory - node.occupied) {
                 driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
             } else {
                 node.loaded.add(layers);
