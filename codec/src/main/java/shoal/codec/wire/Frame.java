@@ -426,7 +426,7 @@ public sealed interface Frame {
     // ------------------------------------------------------------------------------------------------ STAGE
 
     /** Token ids from the coordinator to the first stage, slice after slice. */
-    record TokenBatch(BatchHead head, List<Integer> tokens) implements Frame {
+    record TokenBatch(BatchHead head, List<Integer> tokens) implements Frame, ToStage {
         public TokenBatch {
             requireRange("stage", head.stage(), 0, 0);
             requireRange("tokens", tokens.size(), head.tokenCount(), head.tokenCount());
@@ -448,7 +448,7 @@ public sealed interface Frame {
      */
     record Activation(
             BatchHead head, ActivationType activationType, int hiddenSize, List<Integer> busyMicros, ByteBuffer values)
-            implements Frame {
+            implements Frame, ToStage {
         public static final int HEADER_BYTES = 32;
         public static final int MAX_POSITION = 1 << 27;
         public static final int MAX_HIDDEN = 1 << 17;
@@ -507,7 +507,7 @@ public sealed interface Frame {
             List<Integer> busyMicros,
             List<SampledToken> tokens,
             List<Guess> guesses)
-            implements Frame {
+            implements Frame, FromStage {
         public static final int MAX_TOKENS = 1024;
 
         public TokensSampled {
@@ -548,7 +548,7 @@ public sealed interface Frame {
      */
     record OpenSequence(
             long pipeline, Epoch epoch, int stage, long session, int promptSize, SamplingState state, Sampling sampling)
-            implements Frame {
+            implements Frame, ToStage {
         public OpenSequence {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
             requireRange("prompt size", promptSize, 0, Activation.MAX_POSITION);
@@ -573,7 +573,7 @@ public sealed interface Frame {
      * @param firstPosition of the first token in its sequence, from 0; what was known from there on is replaced
      */
     record SequenceTokens(long pipeline, Epoch epoch, int stage, long session, int firstPosition, List<Integer> tokens)
-            implements Frame {
+            implements Frame, ToStage {
         public SequenceTokens {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
             requireRange("first position", firstPosition, 0, Activation.MAX_POSITION);
@@ -596,7 +596,7 @@ public sealed interface Frame {
      * The coordinator asks a stage to send once more what it sent of these slices, to a stage that took over behind it. The head's stage is
      * that has logged it; the ones behind, up to the last stage, work on it. Nothing is sampled.
      */
-    record Replay(BatchHead head) implements Frame {
+    record Replay(BatchHead head) implements Frame, ToStage {
         public Replay {
             requireRange("last stage", head.lastStage(), head.stage() + 1, GenerationStarted.MAX_STAGES - 1);
         }
@@ -612,7 +612,7 @@ public sealed interface Frame {
      *
      * @param beforeMicroBatch a sequence that a micro-batch of this number or a later one has touched is kept
      */
-    record Release(long pipeline, int beforeMicroBatch, List<Long> sessions) implements Frame {
+    record Release(long pipeline, int beforeMicroBatch, List<Long> sessions) implements Frame, ToStage {
         public static final int MAX_SESSIONS = 1024;
 
         public Release {
@@ -646,7 +646,7 @@ public sealed interface Frame {
             int positions,
             String order,
             ByteBuffer pages)
-            implements Frame {
+            implements Frame, ToStage {
         public static final int MAX_BYTES = 16 * 1024 * 1024;
         public static final int MAX_ORDER_BYTES = 256;
 
@@ -685,7 +685,7 @@ public sealed interface Frame {
             long offset,
             String order,
             ByteBuffer bytes)
-            implements Frame {
+            implements Frame, ToStage {
         public static final int MAX_BYTES = 1 << 20;
 
         public SnapshotPart {
@@ -703,7 +703,7 @@ public sealed interface Frame {
     }
 
     /** A stage sends this back to the coordinator unchanged, once it has all that came before it on the stream. */
-    record Barrier(long pipeline, Epoch epoch, int stage, int number) implements Frame {
+    record Barrier(long pipeline, Epoch epoch, int stage, int number) implements Frame, ToStage, FromStage {
         public Barrier {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
         }
@@ -720,7 +720,7 @@ public sealed interface Frame {
      *
      * @param withDecode false at the first token, when only the prefill is complete
      */
-    record ExportSpans(long pipeline, long session, TraceContext parent, boolean withDecode) implements Frame {
+    record ExportSpans(long pipeline, long session, TraceContext parent, boolean withDecode) implements Frame, ToStage {
         @Override
         public FrameType type() {
             return FrameType.EXPORT_SPANS;
@@ -734,7 +734,7 @@ public sealed interface Frame {
      * @param to null to stop
      */
     record CopyTo(
-            long pipeline, Epoch epoch, int stage, @Nullable Contact to) implements Frame {
+            long pipeline, Epoch epoch, int stage, @Nullable Contact to) implements Frame, ToStage {
         public CopyTo {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
         }
@@ -752,7 +752,7 @@ public sealed interface Frame {
      * @param sessions those that must not go on; of the micro-batch's others nothing was computed either
      */
     record StageFailed(long pipeline, Epoch epoch, int microBatch, List<Long> sessions, ErrorCode code, String message)
-            implements Frame {
+            implements Frame, FromStage {
         public StageFailed {
             requireRange("sessions", sessions.size(), 0, Slice.MAX_SLICES);
             requireText("message", message, MAX_TEXT_BYTES);
@@ -771,7 +771,8 @@ public sealed interface Frame {
      * @param announced experts to prefetch, the likeliest first
      * @param finished a session whose usage is wanted; 0 for none
      */
-    record ExpertWish(long pipeline, Epoch epoch, int stage, List<ExpertId> announced, long finished) implements Frame {
+    record ExpertWish(long pipeline, Epoch epoch, int stage, List<ExpertId> announced, long finished)
+            implements Frame, ToStage {
         public ExpertWish {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
             requireRange("experts", announced.size(), 0, ExpertReport.MAX_EXPERTS);
@@ -798,7 +799,7 @@ public sealed interface Frame {
             List<Long> resumed,
             long finished,
             List<ExpertUse> usage)
-            implements Frame {
+            implements Frame, FromStage {
         public static final int MAX_EXPERTS = 8192;
 
         public ExpertReport {
@@ -816,7 +817,7 @@ public sealed interface Frame {
     }
 
     /** Texts on their way through an embedding model. @param input little-endian: 32-bit token ids for stage 0, else an F32 row for each token */
-    record Embed(TextBatchHead head, ByteBuffer input) implements Frame {
+    record Embed(TextBatchHead head, ByteBuffer input) implements Frame, ToStage {
         public Embed {
             requireRange("input", input.remaining(), 1, Activation.MAX_VALUES_BYTES);
         }
@@ -828,7 +829,7 @@ public sealed interface Frame {
     }
 
     /** The last stage's answer to {@link Embed}. @param vectors one for each text, little-endian F32 */
-    record Embedded(long pipeline, Epoch epoch, int batch, ByteBuffer vectors) implements Frame {
+    record Embedded(long pipeline, Epoch epoch, int batch, ByteBuffer vectors) implements Frame, FromStage {
         public Embedded {
             requireRange("vectors", vectors.remaining(), 1, Activation.MAX_VALUES_BYTES);
         }
@@ -840,7 +841,8 @@ public sealed interface Frame {
     }
 
     /** A stage could not compute an {@link Embed}. */
-    record EmbedFailed(long pipeline, Epoch epoch, int batch, ErrorCode code, String message) implements Frame {
+    record EmbedFailed(long pipeline, Epoch epoch, int batch, ErrorCode code, String message)
+            implements Frame, FromStage {
         public EmbedFailed {
             requireText("message", message, MAX_TEXT_BYTES);
         }
@@ -1758,7 +1760,7 @@ public sealed interface Frame {
      * @param values little-endian F32
      */
     record PictureRows(long pipeline, Epoch epoch, int microBatch, int firstRow, int width, ByteBuffer values)
-            implements Frame {
+            implements Frame, ToStage {
         public static final int MAX_BYTES = 2 << 20;
 
         public PictureRows {
