@@ -157,7 +157,8 @@ public sealed interface Command {
             ActivationType activations,
             int contextLength,
             boolean close,
-            Term term)
+            Term term,
+            @Nullable Senders senders)
             implements Command {
         public static final String NAME = "EXECUTE_TASK";
         public static final String TASK_TYPE = "ai_inference";
@@ -168,11 +169,63 @@ public sealed interface Command {
             requireRange("context_length", contextLength, 1, Frame.Activation.MAX_POSITION);
         }
 
+        /** As an older coordinator sends it, which names no senders. */
+        public ExecuteTask(
+                long pipeline,
+                Epoch epoch,
+                int stage,
+                int shardId,
+                LayerRange layers,
+                Hash256 infoHash,
+                @Nullable Contact next,
+                Contact coordinator,
+                ActivationType activations,
+                int contextLength,
+                boolean close,
+                Term term) {
+            this(
+                    pipeline,
+                    epoch,
+                    stage,
+                    shardId,
+                    layers,
+                    infoHash,
+                    next,
+                    coordinator,
+                    activations,
+                    contextLength,
+                    close,
+                    term,
+                    null);
+        }
+
+        public boolean isCoordinator(NodeId peer) {
+            return coordinator.id().equals(peer);
+        }
+
+        /** Without {@link #senders}, any peer may be the one. */
+        public boolean isPreviousStage(NodeId peer) {
+            return stage > 0 && (senders == null || peer.equals(senders.previous()));
+        }
+
+        /** Without {@link #senders}, any peer may be the one. */
+        public boolean isCopiedStage(NodeId peer) {
+            return senders == null || peer.equals(senders.copied());
+        }
+
         @Override
         public String name() {
             return NAME;
         }
     }
+
+    /**
+     * The nodes from which a stage takes frames, beside its coordinator.
+     *
+     * @param previous the node of the stage before; null for the first stage
+     * @param copied the node whose copies of keys and values it may take up; null for none
+     */
+    record Senders(@Nullable NodeId previous, @Nullable NodeId copied) {}
 
     /**
      * Under which term a coordinator works for a model: a node that has heard of a later one, or of another coordinator's in this one,

@@ -152,6 +152,16 @@ public final class EnvelopeCodec {
                 params.put("close", task.close());
                 params.put("model", task.term().model().toHex());
                 params.put("term", task.term().number());
+                Command.Senders senders = task.senders();
+                if (senders != null) {
+                    ObjectNode named = params.putObject("senders");
+                    if (senders.previous() != null) {
+                        named.put("previous", senders.previous().toHex());
+                    }
+                    if (senders.copied() != null) {
+                        named.put("copied", senders.copied().toHex());
+                    }
+                }
             }
             case Command.StandBy stand -> {
                 params.put("shard_id", stand.shardId());
@@ -588,7 +598,13 @@ public final class EnvelopeCodec {
                 params.activationType("activations"),
                 params.integer("context_length"),
                 params.flagOr("close", false),
-                new Command.Term(params.hash("model"), params.integer("term")));
+                new Command.Term(params.hash("model"), params.integer("term")),
+                params.has("senders") ? senders(params.object("senders")) : null);
+    }
+
+    private static Command.Senders senders(Fields json) {
+        return new Command.Senders(
+                json.has("previous") ? json.node("previous") : null, json.has("copied") ? json.node("copied") : null);
     }
 
     private static Sampling sampling(Fields json) {

@@ -23,11 +23,11 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.StreamKind;
@@ -210,8 +210,7 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model is served here. */
-    @Nullable
-    Served served(Model model) {
+    @Nullable Served served(Model model) {
         return models.get(model.name());
     }
 
@@ -484,8 +483,7 @@ final class Generations implements Served.Wires {
     }
 
     /** Null unless the model embeds and is served here. */
-    @Nullable
-    Embeddings embeddings(Model model) {
+    @Nullable Embeddings embeddings(Model model) {
         Served served = models.get(model.name());
         return served == null ? null : served.embeddings();
     }
@@ -614,33 +612,15 @@ final class Generations implements Served.Wires {
     /** Frames from stages: tokens, vectors and failures. */
     private void hear(FrameStream stream) {
         stream.onFrame(frame -> {
-            switch (frame) {
-                case Frame.TokensSampled result -> deliver(stream, result.pipeline(), served -> served.hear(result));
-                case Frame.StageFailed failure -> deliver(stream, failure.pipeline(), served -> served.hear(failure));
-                case Frame.ExpertReport report -> deliver(stream, report.pipeline(), served -> served.hear(report));
-                case Frame.Barrier barrier -> deliver(stream, barrier.pipeline(), served -> served.hear(barrier));
-                case Frame.Embedded result ->
-                    deliver(
-                            stream,
-                            result.pipeline(),
-                            served -> served.tellEmbeddings(new EmbeddingQueue.Input.Done(result)));
-                case Frame.EmbedFailed failure ->
-                    deliver(
-                            stream,
-                            failure.pipeline(),
-                            served -> served.tellEmbeddings(new EmbeddingQueue.Input.Failed(failure)));
-                default ->
-                    stream.refuse(ErrorCode.UNSUPPORTED, "a coordinator takes sampled tokens, not " + frame.type());
+            if (!(frame instanceof FromStage result)) {
+                stream.refuse(ErrorCode.UNSUPPORTED, "a coordinator takes sampled tokens, not " + frame.type());
+                return;
+            }
+            Served served = numbered(result.pipeline());
+            if (served != null) {
+                served.hear(stream.peer().id(), result);
             }
         });
-    }
-
-    /** Only a pipeline's own nodes are heard. */
-    private void deliver(FrameStream from, long pipeline, Consumer<Served> delivery) {
-        Served served = numbered(pipeline);
-        if (served != null && served.pipeline().runsOn(from.peer().id())) {
-            delivery.accept(served);
-        }
     }
 
     private @Nullable Served numbered(long pipeline) {

@@ -23,6 +23,7 @@ import shoal.bridge.model.Pooling;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.vision.PictureFeed;
 import shoal.codec.base.Contact;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
@@ -41,6 +42,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Slice;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
@@ -65,6 +67,10 @@ final class Served {
     private Map<NodeId, FrameStream> ways = Map.of();
     private List<String> orders = List.of();
     private List<@Nullable Contact> spares = List.of();
+
+    /** The node that was last told to copy these layers to a spare. A stage that takes over believes no other's copies. */
+    private final Map<LayerRange, NodeId> copiers = new HashMap<>();
+
     private Pipeline pipeline;
 
     /** Null until the stages of the pipeline have joined. */
@@ -112,8 +118,7 @@ final class Served {
         IntFunction<ActivationType> activations(Model model);
 
         /** Returns null if there is no draft model. */
-        @Nullable
-        DraftModel draft();
+        @Nullable DraftModel draft();
 
         Tracer tracer();
 
@@ -204,12 +209,11 @@ final class Served {
     }
 
     /** Null for a model that generates text. */
-    @Nullable
-    Embeddings embeddings() {
+    @Nullable Embeddings embeddings() {
         return embeddings;
     }
 
-    void tellEmbeddings(EmbeddingQueue.Input input) {
+    private void tellEmbeddings(EmbeddingQueue.Input input) {
         if (embeddings != null) {
             embeddings.feed(input);
         }
@@ -545,7 +549,12 @@ final class Served {
         for (int stage = 0;
                 joined && stage < Math.min(spares.size(), pipeline.hops().size());
                 stage++) {
-            send(stage, new Frame.CopyTo(number, pipeline.epoch(), stage, spares.get(stage)));
+            Pipeline.Hop hop = pipeline.hops().get(stage);
+            Contact spare = spares.get(stage);
+            if (spare != null && !spare.id().equals(hop.node().id())) {
+                copiers.put(hop.shard().layers(), hop.node().id());
+            }
+            send(stage, new Frame.CopyTo(number, pipeline.epoch(), stage, spare));
         }
     }
 
@@ -581,7 +590,10 @@ final class Served {
                 through.sentBy(stage, wires.activations(model)),
                 model.config().contextLength(),
                 close,
-                new Command.Term(model.manifest().modelRoot(), wires.term()));
+                new Command.Term(model.manifest().modelRoot(), wires.term()),
+                new Command.Senders(
+                        stage == 0 ? null : hops.get(stage - 1).node().id(),
+                        copiers.get(hop.shard().layers())));
     }
 
     /** The pipeline lost a stage: what runs waits for {@link #move}. */
@@ -594,7 +606,40 @@ final class Served {
         driver.feed(new Input.Lost(message));
     }
 
-    void hear(Frame.TokensSampled result) {
+    /** A frame from a node that may not send it is dropped without a word, since that node may have been a stage a moment ago. */
+    void hear(NodeId sender, FromStage frame) {
+        if (!maySend(sender, frame)) {
+            return;
+        }
+        switch (frame) {
+            case Frame.TokensSampled result -> hear(result);
+            case Frame.StageFailed failure -> driver.feed(new Input.Failed(failure));
+            case Frame.ExpertReport report -> hear(report);
+            case Frame.Barrier barrier -> hear(barrier);
+            case Frame.Embedded result -> tellEmbeddings(new EmbeddingQueue.Input.Done(result));
+            case Frame.EmbedFailed failure -> tellEmbeddings(new EmbeddingQueue.Input.Failed(failure));
+        }
+    }
+
+    private boolean maySend(NodeId sender, FromStage frame) {
+        int last = pipeline.hops().size() - 1;
+        return switch (frame) {
+            // A micro-batch that only refills stages ends at the last of those, and has no tokens.
+            case Frame.TokensSampled result ->
+                result.tokens().isEmpty() && result.guesses().isEmpty()
+                        ? pipeline.runsOn(sender)
+                        : isStage(sender, last);
+            case Frame.Barrier _, Frame.Embedded _ -> isStage(sender, last);
+            case Frame.ExpertReport report -> report.stage() <= last && isStage(sender, report.stage());
+            case Frame.StageFailed _, Frame.EmbedFailed _ -> pipeline.runsOn(sender);
+        };
+    }
+
+    private boolean isStage(NodeId node, int stage) {
+        return pipeline.hops().get(stage).node().id().equals(node);
+    }
+
+    private void hear(Frame.TokensSampled result) {
         driver.feed(new Input.Done(result));
         for (int stage : pace.look(scheduler.load())) {
             wires.slow(pipeline.hops().get(stage).node().id());
@@ -605,22 +650,17 @@ final class Served {
         return paging;
     }
 
-    void hear(Frame.ExpertReport report) {
-        if (report.epoch().equals(pipeline.epoch())
-                && report.stage() < pipeline.hops().size()) {
+    private void hear(Frame.ExpertReport report) {
+        if (report.epoch().equals(pipeline.epoch())) {
             paging.hear(report);
             report.resumed().forEach(session -> driver.feed(new Input.Resume(session)));
         }
     }
 
-    void hear(Frame.Barrier barrier) {
+    private void hear(Frame.Barrier barrier) {
         if (route != null) {
             route.passed(barrier);
         }
-    }
-
-    void hear(Frame.StageFailed failure) {
-        driver.feed(new Input.Failed(failure));
     }
 
     /** Fails the generations that still run, and lets all stages drop what they hold. */

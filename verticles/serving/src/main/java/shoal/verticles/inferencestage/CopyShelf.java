@@ -8,12 +8,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.WeakHashMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.wire.Frame;
 
@@ -31,7 +33,12 @@ final class CopyShelf implements AutoCloseable {
     private final Map<Stage, Double> nanosPerPosition = new WeakHashMap<>();
     private long bytes;
 
-    private record Key(long pipeline, Stage stage, long session) {}
+    /** Senders are kept apart, so that none can add to another one's copy. */
+    private record Key(long pipeline, Stage stage, NodeId sender, long session) {
+        boolean isOf(long inPipeline, Stage of, Predicate<NodeId> senders) {
+            return pipeline == inPipeline && stage == of && senders.test(sender);
+        }
+    }
 
     /** Owns the memory of one session's pages; closed when it leaves the shelf. */
     private static final class Held {
@@ -59,8 +66,8 @@ final class CopyShelf implements AutoCloseable {
      * @param stage of this node, for whose layers they are
      * @throws MalformedException if they are not such a stage's
      */
-    void put(Stage stage, Frame.KeyValues pages) {
-        var key = new Key(pages.pipeline(), stage, pages.session());
+    void put(Stage stage, NodeId sender, Frame.KeyValues pages) {
+        var key = new Key(pages.pipeline(), stage, sender, pages.session());
         Held held = copies.get(key);
         if (pages.firstPosition() != (held == null ? 0 : held.positions)) {
             return;
@@ -99,7 +106,7 @@ final class CopyShelf implements AutoCloseable {
      *
      * @throws MalformedException if it is not such a stage's, or larger than the shelf
      */
-    void put(Stage stage, Frame.SnapshotPart part) {
+    void put(Stage stage, NodeId sender, Frame.SnapshotPart part) {
         CacheShape shape = shape(stage);
         if (part.size() != shape.snapshotBytes() || part.length() > stage.contextLength()) {
             throw new MalformedException(
@@ -110,7 +117,7 @@ final class CopyShelf implements AutoCloseable {
             throw new MalformedException("a snapshot has " + part.size() + " bytes, and compute.copyBytes allows "
                     + maxBytes + "; raise it on that node for quicker failovers");
         }
-        var key = new Key(part.pipeline(), stage, part.session());
+        var key = new Key(part.pipeline(), stage, sender, part.session());
         if (part.offset() == 0) {
             beginSnapshot(key, shape, part.length());
         }
@@ -181,14 +188,13 @@ final class CopyShelf implements AutoCloseable {
     }
 
     /** What is here of a pipeline's stage; of the sessions that were added to last, if there are very many. */
-    Result.HeldCopies held(long pipeline, Stage stage) {
+    Result.HeldCopies held(long pipeline, Stage stage, Predicate<NodeId> senders) {
         var positions = new HashMap<Long, Integer>();
         for (Map.Entry<Key, Held> each : copies.reversed().entrySet()) {
-            boolean isIts =
-                    each.getKey().pipeline() == pipeline && each.getKey().stage() == stage;
+            boolean isIts = each.getKey().isOf(pipeline, stage, senders);
             int usable = isIts ? each.getValue().usable(shape(stage)) : 0;
             if (usable > 0 && positions.size() < Result.HeldCopies.MAX_SESSIONS) {
-                positions.put(each.getKey().session(), usable);
+                positions.putIfAbsent(each.getKey().session(), usable);
             }
         }
         return positions.isEmpty()
@@ -200,10 +206,14 @@ final class CopyShelf implements AutoCloseable {
      * The first positions of a session, in memory of the stage's, which is the caller's; they leave the shelf. Null if so many are not
      * here.
      */
-    @Nullable SequenceMemory take(long pipeline, Stage stage, long session, int positions) {
-        var key = new Key(pipeline, stage, session);
+    @Nullable SequenceMemory take(long pipeline, Stage stage, Predicate<NodeId> senders, long session, int positions) {
+        Key key = copies.sequencedKeySet().reversed().stream()
+                .filter(each -> each.session() == session && each.isOf(pipeline, stage, senders))
+                .findFirst()
+                .orElse(null);
         Held held = copies.get(key);
-        if (held == null
+        if (key == null
+                || held == null
                 || held.usable(shape(stage)) < positions
                 || held.snapshot != null && held.snapshot.length() != positions) {
             return null;
@@ -235,9 +245,11 @@ final class CopyShelf implements AutoCloseable {
     }
 
     /** These sessions have ended. */
-    void release(Frame.Release release) {
+    void release(Frame.Release release, Predicate<NodeId> senders) {
         for (Key key : List.copyOf(copies.keySet())) {
-            if (key.pipeline() == release.pipeline() && release.sessions().contains(key.session())) {
+            if (key.pipeline() == release.pipeline()
+                    && senders.test(key.sender())
+                    && release.sessions().contains(key.session())) {
                 drop(key);
             }
         }

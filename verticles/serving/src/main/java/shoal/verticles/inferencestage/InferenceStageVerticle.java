@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -31,9 +32,11 @@ import shoal.codec.command.Result;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
+import shoal.codec.wire.ToStage;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -313,7 +316,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                     fresh,
                     host.order(),
                     0,
-                    fresh ? shelf.held(task.pipeline(), stage) : Result.HeldCopies.NONE,
+                    fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
                     room.contextLength(),
                     room.snapshotPages(),
                     stage.draftBlock() != null,
@@ -416,45 +419,82 @@ public final class InferenceStageVerticle extends VerticleBase {
                 lease.retain();
             }
             Runnable done = lease == null ? () -> {} : lease::release;
-            if (frame instanceof Frame.KeyValues pages) {
-                shelve(pages.shard(), pages.layers(), pages.order(), stream, done, stage -> shelf.put(stage, pages));
-            } else if (frame instanceof Frame.SnapshotPart part) {
-                shelve(part.shard(), part.layers(), part.order(), stream, done, stage -> shelf.put(stage, part));
-            } else if (frame instanceof Frame.ExportSpans wish) {
-                done.run();
-                spans.export(wish, stream.peer().id());
-            } else if (usurpsCoordinator(frame, stream.peer().id())) {
-                done.run();
-                stream.refuse(ErrorCode.NOT_ALLOWED, "only a pipeline's coordinator may send " + frame.type());
-            } else if (!take(frame, done)) {
+            NodeId sender = stream.peer().id();
+            if (!(frame instanceof ToStage work)) {
                 done.run();
                 stream.refuse(ErrorCode.UNSUPPORTED, "a stage takes tokens and activations, not " + frame.type());
+            } else if (!maySend(sender, work)) {
+                done.run();
+                stream.refuse(
+                        ErrorCode.NOT_ALLOWED,
+                        "this stage takes " + frame.type() + " from another node of its pipeline");
+            } else {
+                take(work, sender, stream::refuse, done);
             }
         });
     }
 
-    /** Every stage knows its pipeline's number. It must not use that to make another stage hand out keys and values, or feed the first one. */
-    private boolean usurpsCoordinator(Frame frame, NodeId sender) {
-        Key key = switch (frame) {
-            case Frame.TokenBatch batch ->
-                new Key(batch.head().pipeline(), batch.head().stage());
-            case Frame.Replay(BatchHead head) -> new Key(head.pipeline(), head.stage());
-            case Frame.PictureRows rows -> new Key(rows.pipeline(), 0);
-            case Frame.ExpertWish wish -> new Key(wish.pipeline(), wish.stage());
-            case Frame.CopyTo copies -> new Key(copies.pipeline(), copies.stage());
-            default -> null;
+    /**
+     * Every stage and spare knows its pipeline's number. It must not use that to feed another stage, to change how that samples, or to make
+     * it hand out keys and values.
+     */
+    private boolean maySend(NodeId sender, ToStage frame) {
+        return switch (frame) {
+            case Frame.TokenBatch batch -> isFrom(sender, Sender.COORDINATOR, batch.head());
+            case Frame.Replay(BatchHead head) -> isFrom(sender, Sender.COORDINATOR, head);
+            case Frame.Activation rows -> isFrom(sender, Sender.PREVIOUS_STAGE, rows.head());
+            case Frame.Embed texts -> {
+                TextBatchHead head = texts.head();
+                yield isFrom(
+                        sender,
+                        head.stage() == 0 ? Sender.COORDINATOR : Sender.PREVIOUS_STAGE,
+                        head.pipeline(),
+                        head.epoch(),
+                        head.stage());
+            }
+            case Frame.OpenSequence open -> isFrom(sender, Sender.EITHER, open.pipeline(), open.epoch(), open.stage());
+            case Frame.SequenceTokens told ->
+                isFrom(sender, Sender.EITHER, told.pipeline(), told.epoch(), told.stage());
+            case Frame.PictureRows rows -> isFrom(sender, Sender.COORDINATOR, rows.pipeline(), rows.epoch(), 0);
+            case Frame.ExpertWish wish ->
+                isFrom(sender, Sender.COORDINATOR, wish.pipeline(), wish.epoch(), wish.stage());
+            case Frame.Barrier barrier ->
+                isFrom(sender, Sender.COORDINATOR, barrier.pipeline(), barrier.epoch(), barrier.stage());
+            case Frame.CopyTo copies ->
+                isFrom(sender, Sender.COORDINATOR, copies.pipeline(), copies.epoch(), copies.stage());
+            // A spare has no task yet. It keeps each sender's copies apart, and its task will name whose count.
+            case Frame.KeyValues _, Frame.SnapshotPart _ -> true;
+            // These name no stage, and reach only what their sender has set up or sent.
+            case Frame.Release _, Frame.ExportSpans _ -> true;
         };
-        Member member = key == null ? null : members.get(key);
-        return member != null && !member.task().coordinator().id().equals(sender);
+    }
+
+    private enum Sender {
+        COORDINATOR,
+        PREVIOUS_STAGE,
+        EITHER
+    }
+
+    private boolean isFrom(NodeId sender, Sender allowed, BatchHead head) {
+        return isFrom(sender, allowed, head.pipeline(), head.epoch(), head.stage());
+    }
+
+    /** A frame of another epoch passes here and is dropped later, since its sender may have been right then. */
+    private boolean isFrom(NodeId sender, Sender allowed, long pipeline, Epoch epoch, int stage) {
+        Member member = members.get(new Key(pipeline, stage));
+        if (member == null || !member.task().epoch().equals(epoch)) {
+            return true;
+        }
+        return allowed != Sender.PREVIOUS_STAGE && member.task().isCoordinator(sender)
+                || allowed != Sender.COORDINATOR && member.task().isPreviousStage(sender);
     }
 
     /**
      * Handles a frame from the network, or from another stage of this node.
      *
      * @param done runs once the frame's bytes are not needed any more
-     * @return false for a frame that no stage takes
      */
-    private boolean take(Frame frame, Runnable done) {
+    private void take(ToStage frame, NodeId sender, BiConsumer<ErrorCode, String> refuse, Runnable done) {
         switch (frame) {
             case Frame.TokenBatch batch ->
                 work(
@@ -494,7 +534,27 @@ public final class InferenceStageVerticle extends VerticleBase {
                     return null;
                 });
             case Frame.Embed texts -> embed(texts, done);
-            case Frame.Release release -> release(release);
+            case Frame.Release release -> release(release, sender);
+            case Frame.KeyValues pages ->
+                shelve(
+                        pages.shard(),
+                        pages.layers(),
+                        pages.order(),
+                        refuse,
+                        done,
+                        stage -> shelf.put(stage, sender, pages));
+            case Frame.SnapshotPart part ->
+                shelve(
+                        part.shard(),
+                        part.layers(),
+                        part.order(),
+                        refuse,
+                        done,
+                        stage -> shelf.put(stage, sender, part));
+            case Frame.ExportSpans wish -> {
+                done.run();
+                spans.export(wish, sender);
+            }
             case Frame.ExpertWish wish -> {
                 Member member = member(wish.pipeline(), wish.epoch(), wish.stage());
                 if (member != null && member.experts() != null) {
@@ -513,18 +573,16 @@ public final class InferenceStageVerticle extends VerticleBase {
                     member.copies().to(copies.to(), member.task());
                 }
             }
-            default -> {
-                return false;
-            }
         }
-        return true;
     }
 
-    private void release(Frame.Release release) {
-        compute.execute(() -> shelf.release(release));
-        spans.release(release);
+    /** A coordinator releases the sequences of its stages, and a stage the copies that it has sent. */
+    private void release(Frame.Release release, NodeId sender) {
+        compute.execute(() -> shelf.release(release, sender::equals));
         members.forEach((key, member) -> {
-            if (key.pipeline() == release.pipeline()) {
+            if (key.pipeline() == release.pipeline() && member.task().isCoordinator(sender)) {
+                compute.execute(() -> shelf.release(release, _ -> true));
+                spans.release(release);
                 compute.run(() -> member.stage().release(release))
                         .onSuccess(dropped ->
                                 member.copies().release(release.pipeline(), release.beforeMicroBatch(), dropped));
@@ -534,11 +592,16 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Keeps KV cache copies of a stage that this node is the spare for. Copies from kernels that sum in another order are refused. */
     private void shelve(
-            Hash256 shard, LayerRange layers, String order, FrameStream from, Runnable done, Consumer<Stage> put) {
+            Hash256 shard,
+            LayerRange layers,
+            String order,
+            BiConsumer<ErrorCode, String> refuse,
+            Runnable done,
+            Consumer<Stage> put) {
         Stage stage = host.find(shard, layers);
         if (stage == null || !order.equals(host.order())) {
             done.run();
-            from.refuse(
+            refuse.accept(
                     ErrorCode.UNSUPPORTED,
                     stage == null
                             ? "layers " + layers + " are not loaded here"
@@ -550,7 +613,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                     return null;
                 })
                 .onComplete(_ -> done.run())
-                .onFailure(failure -> from.refuse(ErrorCode.MALFORMED, bounded(failure)));
+                .onFailure(failure -> refuse.accept(ErrorCode.MALFORMED, bounded(failure)));
     }
 
     /** Runs on the computing thread, and returns a frame to send or null. */
@@ -657,30 +720,42 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     private void handOn(Member member, @Nullable Frame result) {
-        switch (result) {
-            case null -> {}
-            case Frame.Activation activation -> passRows(member, activation, activation.values());
-            case Frame.Embed texts -> passRows(member, texts, texts.input());
-            case Frame.OpenSequence open -> pass(member, open);
-            case Frame.SequenceTokens tokens -> pass(member, tokens);
-            default -> member.coordinator().send(result);
+        if (result instanceof FromStage) {
+            member.coordinator().send(result);
+        } else if (result != null) {
+            switch ((ToStage) result) {
+                case Frame.Activation activation -> passRows(member, activation, activation.values());
+                case Frame.Embed texts -> passRows(member, texts, texts.input());
+                case Frame.OpenSequence open -> pass(member, open);
+                case Frame.SequenceTokens tokens -> pass(member, tokens);
+                case Frame.TokenBatch _,
+                        Frame.Replay _,
+                        Frame.PictureRows _,
+                        Frame.ExpertWish _,
+                        Frame.Barrier _,
+                        Frame.CopyTo _,
+                        Frame.KeyValues _,
+                        Frame.SnapshotPart _,
+                        Frame.Release _,
+                        Frame.ExportSpans _ -> throw new IllegalStateException("no stage hands on " + result.type());
+            }
         }
     }
 
-    private void passRows(Member member, Frame frame, ByteBuffer values) {
+    private <F extends Frame & ToStage> void passRows(Member member, F frame, ByteBuffer values) {
         Runnable sent = () -> member.stage().rows().giveBack(values);
         FrameStream next = member.next();
         if (next == null) {
-            take(frame, sent);
+            take(frame, endpoint.nodeId(), (_, why) -> lost(member, why), sent);
         } else {
             next.send(frame).onComplete(_ -> sent.run()).onFailure(failure -> lostNext(member, failure));
         }
     }
 
-    private void pass(Member member, Frame frame) {
+    private <F extends Frame & ToStage> void pass(Member member, F frame) {
         FrameStream next = member.next();
         if (next == null) {
-            take(frame, () -> {});
+            take(frame, endpoint.nodeId(), (_, why) -> lost(member, why), () -> {});
         } else {
             next.send(frame).onFailure(failure -> lostNext(member, failure));
         }

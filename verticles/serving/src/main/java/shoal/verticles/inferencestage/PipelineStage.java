@@ -186,7 +186,7 @@ final class PipelineStage implements AutoCloseable {
 
     private @Nullable Frame run(
             Command.ExecuteTask task, BatchHead head, List<Integer> busyBefore, Supplier<Batch.Input> source) {
-        head.slices().stream().filter(Slice::copied).forEach(slice -> takeUp(head.pipeline(), slice));
+        head.slices().stream().filter(Slice::copied).forEach(slice -> takeUp(task, slice));
         List<Long> lacking = ledger.lacking(head, this::resumes);
         if (!lacking.isEmpty()) {
             return failed(head, lacking, ErrorCode.NOT_FOUND, "it lacks what came before");
@@ -316,11 +316,12 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** What it lacks of a sequence, as far as it was sent copies of it. */
-    private void takeUp(long pipeline, Slice slice) {
+    private void takeUp(Command.ExecuteTask task, Slice slice) {
         if (ledger.length(slice.session()) >= slice.firstPosition()) {
             return;
         }
-        SequenceMemory memory = shelf.take(pipeline, stage, slice.session(), slice.firstPosition());
+        SequenceMemory memory =
+                shelf.take(task.pipeline(), stage, task::isCopiedStage, slice.session(), slice.firstPosition());
         if (memory != null) {
             closeMemory(slice.session());
             sequences.put(slice.session(), memory);

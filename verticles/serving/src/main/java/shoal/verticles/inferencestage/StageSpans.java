@@ -35,11 +35,9 @@ final class StageSpans {
         if (!tracer.isOn()) {
             return;
         }
-        List<Integer> busyMicros = switch (made) {
-            case Frame.Activation activation -> activation.busyMicros();
-            case Frame.TokensSampled sampled -> sampled.busyMicros();
-            case null, default -> List.of();
-        };
+        List<Integer> busyMicros = made instanceof Frame.Activation activation
+                ? activation.busyMicros()
+                : made instanceof Frame.TokensSampled sampled ? sampled.busyMicros() : List.of();
         if (busyMicros.isEmpty()) {
             return; // The micro-batch failed, waits for layers, or was replayed from the log.
         }

@@ -30,6 +30,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
@@ -66,7 +67,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
         try (InputStream in = ScriptedStages.class.getResourceAsStream("/models/stories-q8_0.gguf")) {
             Files.copy(in, file);
         }
-        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 1);
+        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 2);
     }
 
     static Contact node(int number) {
@@ -74,14 +75,18 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
                 new NodeId(Hash256.sha256(new byte[] {(byte) number})), List.of(new Endpoint("127.0.0.1", 1)));
     }
 
-    Pipeline pipeline(int epoch, int node) {
-        var hop = new Pipeline.Hop(model.manifest().shards().getFirst(), node(node), "cpu", Set.of(ActivationType.F32));
-        return new Pipeline(new Epoch(epoch), List.of(hop));
+    Pipeline pipeline(int epoch, int first, int last) {
+        List<ModelManifest.Shard> shards = model.manifest().shards();
+        return new Pipeline(
+                new Epoch(epoch),
+                List.of(
+                        new Pipeline.Hop(shards.getFirst(), node(first), "cpu", Set.of(ActivationType.F32)),
+                        new Pipeline.Hop(shards.getLast(), node(last), "cpu", Set.of(ActivationType.F32))));
     }
 
-    /** One that runs on node 1. */
+    /** One that runs on nodes 1 and 2. */
     Served served() {
-        Pipeline first = pipeline(1, 1);
+        Pipeline first = pipeline(1, 1, 2);
         var served = new Served(
                 vertx,
                 this,
@@ -96,13 +101,18 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
 
     /** Answers all work, and what follows from it. */
     void answer(Served served) {
+        answer(served, served.pipeline().hops().getLast().node());
+    }
+
+    void answer(Served served, Contact sender) {
         for (BatchHead head = unanswered.poll(); head != null; head = unanswered.poll()) {
             List<Frame.SampledToken> tokens = head.slices().stream()
                     .filter(Slice::sample)
                     .map(slice ->
                             new Frame.SampledToken(slice.session(), slice.end(), 7, 0, List.of(), SamplingState.START))
                     .toList();
-            served.hear(new Frame.TokensSampled(PIPELINE, head.epoch(), head.number(), List.of(1), tokens));
+            served.hear(
+                    sender.id(), new Frame.TokensSampled(PIPELINE, head.epoch(), head.number(), List.of(1, 1), tokens));
         }
     }
 

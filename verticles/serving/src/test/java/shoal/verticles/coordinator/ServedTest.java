@@ -10,6 +10,7 @@ import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -21,6 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Epoch;
+import shoal.codec.command.Command;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ErrorCode;
@@ -115,7 +117,7 @@ class ServedTest {
         stages.run(() -> {
             Client faulty = submit(1, 2, "moved");
             Client other = submit(2, 2, "");
-            Future<Void> proven = served.tryOn(stages.pipeline(2, 2));
+            Future<Void> proven = served.tryOn(stages.pipeline(2, 3, 4));
             stages.answer(served);
             assertTrue(proven.succeeded());
             assertEquals(List.of("INTERNAL"), faulty.heard);
@@ -161,6 +163,32 @@ class ServedTest {
                     ErrorCode.INTERNAL,
                     assertInstanceOf(Local.GenerationNews.Broken.class, outcome.result())
                             .code());
+        });
+    }
+
+    @Test
+    void tokensAreTakenOnlyFromTheLastStage() throws Exception {
+        stages.run(() -> {
+            Client client = submit(1, 2, "");
+            stages.answer(served, ScriptedStages.node(1));
+            assertEquals(List.of(), client.heard);
+        });
+    }
+
+    @Test
+    void eachStageIsToldItsPreviousStageAndWhoseCopiesCount() throws Exception {
+        stages.run(() -> {
+            served.standBy(Arrays.asList(null, ScriptedStages.node(3)));
+            served.tryOn(stages.pipeline(2, 1, 3));
+            stages.tasks.clear();
+            served.tryOn(stages.pipeline(3, 1, 3)); // The spare still has the copies of node 2 at a second try.
+            assertEquals(
+                    List.of(
+                            new Command.Senders(null, null),
+                            new Command.Senders(
+                                    ScriptedStages.node(1).id(),
+                                    ScriptedStages.node(2).id())),
+                    stages.tasks.stream().map(Command.ExecuteTask::senders).toList());
         });
     }
 }

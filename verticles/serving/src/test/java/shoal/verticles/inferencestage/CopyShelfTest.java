@@ -34,6 +34,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
 
@@ -42,6 +43,7 @@ class CopyShelfTest {
     private static final LayerRange LAYERS = new LayerRange(0, 3);
 
     private static Kernels kernels;
+    private static final NodeId SENDER = new NodeId(Hash256.ZERO);
     private static ModelFile file;
     private static Stage stage;
 
@@ -92,19 +94,20 @@ class CopyShelfTest {
     void whatIsTakenUpIsWhatWasComputed() {
         try (var shelf = new CopyShelf(1 << 26);
                 SequenceMemory memory = computed(70)) {
-            shelf.put(stage, frame(5, 0, 16, bytes(memory, 0, 16)));
-            shelf.put(stage, frame(5, 16, 48, bytes(memory, 16, 48)));
-            assertEquals(Map.of(5L, 64), shelf.held(7, stage).positions());
-            assertTrue(shelf.held(7, stage).nanosPerPosition() > 0, "measured");
-            assertEquals(Map.of(), shelf.held(8, stage).positions(), "of another pipeline");
-            assertNull(shelf.take(7, stage, 5, 65), "more than is here");
-            try (SequenceMemory taken = shelf.take(7, stage, 5, 48)) {
+            shelf.put(stage, SENDER, frame(5, 0, 16, bytes(memory, 0, 16)));
+            shelf.put(stage, SENDER, frame(5, 16, 48, bytes(memory, 16, 48)));
+            assertEquals(Map.of(5L, 64), shelf.held(7, stage, SENDER::equals).positions());
+            assertTrue(shelf.held(7, stage, SENDER::equals).nanosPerPosition() > 0, "measured");
+            assertEquals(Map.of(), shelf.held(8, stage, SENDER::equals).positions(), "of another pipeline");
+            assertNull(shelf.take(7, stage, _ -> false, 5, 48), "of another sender");
+            assertNull(shelf.take(7, stage, SENDER::equals, 5, 65), "more than is here");
+            try (SequenceMemory taken = shelf.take(7, stage, SENDER::equals, 5, 48)) {
                 assertNotNull(taken);
                 assertEquals(48, taken.length());
                 assertArrayEquals(bytes(memory, 0, 48), bytes(taken, 0, 48));
             }
             assertEquals(0, shelf.sizeBytes());
-            assertNull(shelf.take(7, stage, 5, 16), "it was taken");
+            assertNull(shelf.take(7, stage, SENDER::equals, 5, 16), "it was taken");
         }
     }
 
@@ -112,16 +115,16 @@ class CopyShelfTest {
     void onlyWhatGoesOnIsKept() {
         try (var shelf = new CopyShelf(1 << 26);
                 SequenceMemory memory = computed(64)) {
-            shelf.put(stage, frame(5, 16, 16, bytes(memory, 16, 16)));
-            assertEquals(Map.of(), shelf.held(7, stage).positions(), "without its beginning");
-            shelf.put(stage, frame(5, 0, 32, bytes(memory, 0, 32)));
-            shelf.put(stage, frame(5, 0, 32, bytes(memory, 0, 32)));
-            shelf.put(stage, frame(5, 48, 16, bytes(memory, 48, 16)));
-            assertEquals(Map.of(5L, 32), shelf.held(7, stage).positions());
-            shelf.release(new Frame.Release(8, 0, List.of(5L)));
-            assertEquals(Map.of(5L, 32), shelf.held(7, stage).positions(), "another pipeline's");
-            shelf.release(new Frame.Release(7, 0, List.of(5L)));
-            assertEquals(Map.of(), shelf.held(7, stage).positions());
+            shelf.put(stage, SENDER, frame(5, 16, 16, bytes(memory, 16, 16)));
+            assertEquals(Map.of(), shelf.held(7, stage, SENDER::equals).positions(), "without its beginning");
+            shelf.put(stage, SENDER, frame(5, 0, 32, bytes(memory, 0, 32)));
+            shelf.put(stage, SENDER, frame(5, 0, 32, bytes(memory, 0, 32)));
+            shelf.put(stage, SENDER, frame(5, 48, 16, bytes(memory, 48, 16)));
+            assertEquals(Map.of(5L, 32), shelf.held(7, stage, SENDER::equals).positions());
+            shelf.release(new Frame.Release(8, 0, List.of(5L)), SENDER::equals);
+            assertEquals(Map.of(5L, 32), shelf.held(7, stage, SENDER::equals).positions(), "another pipeline's");
+            shelf.release(new Frame.Release(7, 0, List.of(5L)), SENDER::equals);
+            assertEquals(Map.of(), shelf.held(7, stage, SENDER::equals).positions());
             assertEquals(0, shelf.sizeBytes());
         }
     }
@@ -132,19 +135,24 @@ class CopyShelfTest {
             byte[] page = bytes(memory, 0, 16);
             try (var shelf = new CopyShelf(3L * page.length)) {
                 for (long session = 1; session <= 3; session++) {
-                    shelf.put(stage, frame(session, 0, 16, page));
+                    shelf.put(stage, SENDER, frame(session, 0, 16, page));
                 }
-                shelf.put(stage, frame(1, 16, 16, bytes(memory, 16, 16)));
-                assertEquals(Map.of(1L, 32, 3L, 16), shelf.held(7, stage).positions());
-                shelf.put(stage, frame(9, 0, 64, bytes(memory, 0, 64)));
-                assertEquals(Map.of(1L, 32, 3L, 16), shelf.held(7, stage).positions(), "larger than all");
+                shelf.put(stage, SENDER, frame(1, 16, 16, bytes(memory, 16, 16)));
+                assertEquals(
+                        Map.of(1L, 32, 3L, 16),
+                        shelf.held(7, stage, SENDER::equals).positions());
+                shelf.put(stage, SENDER, frame(9, 0, 64, bytes(memory, 0, 64)));
+                assertEquals(
+                        Map.of(1L, 32, 3L, 16),
+                        shelf.held(7, stage, SENDER::equals).positions(),
+                        "larger than all");
                 assertEquals(3L * page.length, shelf.sizeBytes());
                 shelf.drop(stage);
                 assertEquals(0, shelf.sizeBytes());
             }
             try (var none = new CopyShelf(0)) {
-                none.put(stage, frame(1, 0, 16, page));
-                assertEquals(Map.of(), none.held(7, stage).positions());
+                none.put(stage, SENDER, frame(1, 0, 16, page));
+                assertEquals(Map.of(), none.held(7, stage, SENDER::equals).positions());
             }
         }
     }
@@ -156,11 +164,13 @@ class CopyShelfTest {
             byte[] page = bytes(memory, 0, 16);
             byte[] flipped = page.clone();
             flipped[flipped.length - 1] ^= 1;
-            assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 16, flipped)));
-            assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 32, page)));
-            assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 16, bytes(memory, 16, 16))));
-            assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 17, bytes(memory, 0, 17))));
-            assertThrows(MalformedException.class, () -> shelf.put(stage, frame(1, 0, 16, new byte[10])));
+            assertThrows(MalformedException.class, () -> shelf.put(stage, SENDER, frame(1, 0, 16, flipped)));
+            assertThrows(MalformedException.class, () -> shelf.put(stage, SENDER, frame(1, 0, 32, page)));
+            assertThrows(
+                    MalformedException.class, () -> shelf.put(stage, SENDER, frame(1, 0, 16, bytes(memory, 16, 16))));
+            assertThrows(
+                    MalformedException.class, () -> shelf.put(stage, SENDER, frame(1, 0, 17, bytes(memory, 0, 17))));
+            assertThrows(MalformedException.class, () -> shelf.put(stage, SENDER, frame(1, 0, 16, new byte[10])));
             assertEquals(0, shelf.sizeBytes());
         }
     }
@@ -186,26 +196,27 @@ class CopyShelfTest {
                     ByteBuffer.wrap(state, offset, half));
             for (int room = 1; room <= 2; room++) {
                 try (var shelf = new CopyShelf((long) room * state.length)) {
-                    shelf.put(recurrent, part.apply(256, 0));
-                    shelf.put(recurrent, part.apply(256, half));
-                    shelf.put(recurrent, part.apply(512, 0));
-                    shelf.put(recurrent, part.apply(768, half));
+                    shelf.put(recurrent, SENDER, part.apply(256, 0));
+                    shelf.put(recurrent, SENDER, part.apply(256, half));
+                    shelf.put(recurrent, SENDER, part.apply(512, 0));
+                    shelf.put(recurrent, SENDER, part.apply(768, half));
                     assertEquals(
                             room == 1 ? Map.of() : Map.of(5L, 256),
-                            shelf.held(7, recurrent).positions());
+                            shelf.held(7, recurrent, SENDER::equals).positions());
                     assertEquals(room * state.length, shelf.sizeBytes());
-                    shelf.put(recurrent, part.apply(512, half));
-                    assertNull(shelf.take(7, recurrent, 5, 256));
-                    try (SequenceMemory taken = shelf.take(7, recurrent, 5, 512)) {
+                    shelf.put(recurrent, SENDER, part.apply(512, half));
+                    assertNull(shelf.take(7, recurrent, SENDER::equals, 5, 256));
+                    try (SequenceMemory taken = shelf.take(7, recurrent, SENDER::equals, 5, 512)) {
                         var back = new byte[state.length];
                         taken.copySnapshotTo(512, MemorySegment.ofArray(back));
                         assertArrayEquals(state, back);
                     }
                     assertEquals(0, shelf.sizeBytes());
-                    assertThrows(MalformedException.class, () -> shelf.put(stage, part.apply(256, 0)));
+                    assertThrows(MalformedException.class, () -> shelf.put(stage, SENDER, part.apply(256, 0)));
                 }
             }
-            assertThrows(MalformedException.class, () -> new CopyShelf(half).put(recurrent, part.apply(256, 0)));
+            assertThrows(
+                    MalformedException.class, () -> new CopyShelf(half).put(recurrent, SENDER, part.apply(256, 0)));
         }
     }
 }

@@ -151,7 +151,7 @@ final class StageLoop implements AutoCloseable {
         var copies = new HashMap<Integer, CopiedPages>();
         for (int stage : lost) {
             stages[stage].close();
-            Result.HeldCopies held = shelves[stage].held(7, layers.get(stage));
+            Result.HeldCopies held = shelves[stage].held(7, layers.get(stage), _ -> true);
             stages[stage] = fresh(stage);
             copies.put(stage, new CopiedPages(held.positions(), 1));
         }
@@ -289,9 +289,9 @@ final class StageLoop implements AutoCloseable {
                 pages = stages[stage].nextCopy(task(stage), "order")) {
             new FrameDecoder(StreamKind.STAGE).feed(ByteBuffer.wrap(FrameEncoder.toBytes(pages)), frame -> {
                 if (frame instanceof Frame.SnapshotPart part) {
-                    shelves[stage].put(layers.get(stage), part);
+                    shelves[stage].put(layers.get(stage), new NodeId(Hash256.ZERO), part);
                 } else {
-                    shelves[stage].put(layers.get(stage), (Frame.KeyValues) frame);
+                    shelves[stage].put(layers.get(stage), new NodeId(Hash256.ZERO), (Frame.KeyValues) frame);
                 }
             });
         }

@@ -1,0 +1,25 @@
+package shoal.codec.wire;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class StageFramesTest {
+    @Test
+    void eachBelongsToAFamilyWhoseSendersAreDecided() {
+        Set<String> sorted = Stream.of(ToStage.class, FromStage.class)
+                .flatMap(family -> Stream.of(family.getPermittedSubclasses()))
+                .map(frame -> frame.getSimpleName().toUpperCase(Locale.ROOT))
+                .collect(Collectors.toSet());
+        assertEquals(
+                Stream.of(FrameType.values())
+                        .filter(type -> type != FrameType.REFUSED && type.isAllowedOn(StreamKind.STAGE))
+                        .map(type -> type.name().replace("_", ""))
+                        .collect(Collectors.toSet()),
+                sorted);
+    }
+}
