@@ -342,7 +342,7 @@ public final class Stage implements AutoCloseable {
         for (Batch.Slice slice : batch.slices()) {
             long end = (long) slice.firstPosition() + slice.tokenCount();
             if (end > contextLength) {
-                throw new IllegalArgumentException(
+                throw new ContextExceededException(
                         "the request reaches position " + end + ", but the context length is " + contextLength
                                 + "; shorten the prompt or ask for fewer tokens");
             }
