@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.StageLostException;
+import shoal.bridge.model.ContextExceededException;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
@@ -171,7 +172,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         Thread.ofPlatform().daemon().name("open-" + wish.layers()).start(() -> {
             try {
                 opened.complete(host.open(wish, early));
-            } catch (IOException | RuntimeException failure) {
+            } catch (IOException | RuntimeException | Error failure) {
                 opened.fail(failure);
             }
         });
@@ -710,7 +711,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private static ErrorCode codeOf(Throwable failure) {
         return switch (failure) {
             case StageLostException _ -> ErrorCode.LOST;
-            case IllegalArgumentException _ -> ErrorCode.CONTEXT;
+            case ContextExceededException _ -> ErrorCode.CONTEXT;
             default -> ErrorCode.INTERNAL;
         };
     }

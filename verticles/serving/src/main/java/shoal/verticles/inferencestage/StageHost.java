@@ -372,7 +372,7 @@ public final class StageHost implements AutoCloseable {
         } catch (UncheckedIOException notComing) {
             close(held, file);
             throw notComing.getCause();
-        } catch (IOException | RuntimeException failure) {
+        } catch (IOException | RuntimeException | Error failure) {
             close(held, file);
             throw failure;
         } finally {
@@ -395,7 +395,7 @@ public final class StageHost implements AutoCloseable {
                 close(coming.held(), coming.file());
             }
             return known;
-        } catch (RuntimeException failure) {
+        } catch (RuntimeException | Error failure) {
             dismiss(coming, early, String.valueOf(failure.getMessage()));
             throw failure;
         }
