@@ -96,6 +96,14 @@ final class KeptPrefixes {
         vertx.runOnContext(_ -> joined.tryComplete()); // The scheduler hears of the stages first.
     }
 
+    /** No generation runs or waits, so values of another order are left only in the prefix cache. */
+    void idle() {
+        if (mixed) {
+            mixed = false;
+            feed.accept(new Scheduler.Input.DropKept());
+        }
+    }
+
     void helpedInexactly(boolean may) {
         inexact = may;
     }

@@ -275,6 +275,9 @@ final class Served {
 
     void submit(Scheduler.Request request, Generations.Listener listener) {
         reviewHelpers();
+        if (running.isEmpty()) {
+            prefixes.idle();
+        }
         var generation = new Running(listener, pipeline, trace(request, listener));
         running.put(request.session(), generation);
         if (inexact) {
@@ -390,8 +393,8 @@ final class Served {
         fail("another way is taken");
         eachTrace(trace -> trace.interrupted("the layers move to other nodes"));
         Pipeline before = pipeline;
-        if (joined && before != now) {
-            older.add(before);
+        if (before != now) {
+            older.add(before); // Also where the join failed, some stages may have taken their tasks.
         }
         pipeline = now;
         paging.moveTo(now.epoch());
@@ -676,6 +679,7 @@ final class Served {
         for (int stage = 0; stage < pipeline.hops().size(); stage++) {
             closeStage(pipeline, stage);
         }
+        older.forEach(before -> leave(before, pipeline));
         running.keySet().forEach(session -> wires.ended(this, session));
         eachTrace(trace -> trace.failed(code));
         var left = List.copyOf(running.values());

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -58,6 +59,8 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
     /** Gets an entry whenever the nodes are asked about a prefix. */
     final BlockingQueue<String> prefixQuestions = new LinkedBlockingQueue<>();
 
+    final Set<Contact> closed = new HashSet<>();
+    Future<?> joins = Future.succeededFuture();
     String order = "cpu";
     Consumer<Frame> onSend = _ -> {};
     private final ArrayDeque<BatchHead> unanswered = new ArrayDeque<>();
@@ -151,6 +154,9 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
     @Override
     public Future<Result.TaskAccepted> ask(Pipeline.Hop hop, Command.ExecuteTask task) {
         tasks.add(task);
+        if (task.close()) {
+            closed.add(hop.node());
+        }
         return Future.succeededFuture(new Result.TaskAccepted(
                 PIPELINE, task.stage(), true, 1000, true, order, 0, Result.HeldCopies.NONE, 512, 0, false, true));
     }
@@ -170,7 +176,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
 
     @Override
     public Future<?> joined(long number, Pipeline now) {
-        return Future.succeededFuture();
+        return joins;
     }
 
     @Override

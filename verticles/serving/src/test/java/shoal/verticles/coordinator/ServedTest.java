@@ -3,6 +3,7 @@ package shoal.verticles.coordinator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Future;
@@ -14,6 +15,9 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -190,5 +194,34 @@ class ServedTest {
                                     ScriptedStages.node(2).id())),
                     stages.tasks.stream().map(Command.ExecuteTask::senders).toList());
         });
+    }
+
+    @Test
+    void closingDuringAMoveClosesEveryStageThatWasGivenATask() throws Exception {
+        stages.run(() -> {
+            stages.joins = Promise.promise().future();
+            served.tryOn(stages.pipeline(2, 1, 3));
+            served.tryOn(stages.pipeline(3, 1, 4));
+            stages.closed.clear();
+            served.close(ErrorCode.LOST, "it is over");
+            assertEquals(
+                    IntStream.rangeClosed(1, 4).mapToObj(ScriptedStages::node).collect(Collectors.toSet()),
+                    stages.closed);
+        });
+    }
+
+    @Test
+    void prefixesAreKeptAgainOnceNothingOfTheOtherOrderRuns() throws Exception {
+        Client client = stages.on(() -> {
+            submit(1, 2, "");
+            stages.order = "gpu";
+            served.tryOn(stages.pipeline(2, 3, 4));
+            stages.answer(served);
+            return submit(2, 300, "");
+        });
+        assertNotNull(stages.prefixQuestions.poll(30, TimeUnit.SECONDS), "the nodes are asked to restore it");
+        stages.run(() -> stages.answer(served));
+        assertEquals(WHOLE, client.heard);
+        assertNotNull(stages.prefixQuestions.poll(30, TimeUnit.SECONDS), "the nodes are asked to keep it");
     }
 }
