@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -70,7 +71,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     private long misses;
     private long prefetchHits;
     private long computedElsewhere;
-    private volatile boolean computesAllHere;
+    private final AtomicInteger signers = new AtomicInteger();
     private long loadedBytes;
     private long wastedBytes;
     private long waitNanos;
@@ -266,7 +267,7 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
     public @Nullable CompletableFuture<float[]> computeElsewhere(
             int layer, int expert, int tokens, Supplier<float[]> inputs) {
         CachedExpert wanted = layer(layer)[expert];
-        if (computesAllHere || locked(() -> wanted.state != State.ABSENT)) {
+        if (signers.get() > 0 || locked(() -> wanted.state != State.ABSENT)) {
             return null;
         }
         CompletableFuture<float[]> result = source.compute(wanted.id, tokens, inputs);
@@ -280,7 +281,12 @@ public final class ExpertCache implements ExpertPaging, AutoCloseable {
      * Turns remote computation off, because this node signs its results and would be blamed for another node's error.
      */
     public void computeAllHere() {
-        computesAllHere = true;
+        signers.incrementAndGet();
+    }
+
+    /** Takes back one call of {@link #computeAllHere}. Several pipelines may share this cache. */
+    public void allowElsewhere() {
+        signers.decrementAndGet();
     }
 
     /** Runs a batch on this thread, and reports its long waits to the watcher. */
