@@ -39,6 +39,7 @@ public final class AuditCodec {
                 out.putByte(4).putVarint(m.verdicts().size());
                 m.verdicts().forEach(verdict -> verdict.write(out));
             }
+            case AuditMessage.StopTranscribing m -> out.putByte(8).putLong(m.pipeline());
             case AuditMessage.Noted _ -> out.putByte(5);
             case AuditMessage.Claimed m -> m.claim().write(out.putByte(6));
             case AuditMessage.Rows m -> out.putByte(7).putBytes(m.rows());
@@ -94,7 +95,8 @@ public final class AuditCodec {
             case 5 -> new AuditMessage.Noted();
             case 6 -> new AuditMessage.Claimed(SignedClaim.read(in));
             case 7 -> new AuditMessage.Rows(in.readSlice("rows", in.remaining()));
-            default -> throw new MalformedException("the kind of an audit's message is " + kind + ", allowed 0..7");
+            case 8 -> new AuditMessage.StopTranscribing(in.readLong("pipeline"));
+            default -> throw new MalformedException("the kind of an audit's message is " + kind + ", allowed 0..8");
         };
     }
 }

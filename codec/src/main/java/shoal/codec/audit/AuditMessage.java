@@ -24,6 +24,9 @@ public sealed interface AuditMessage {
     /** The node's stages of this pipeline are to keep transcripts from now on. @param rows whether they keep their input too */
     record Transcribe(long pipeline, boolean rows) implements AuditMessage {}
 
+    /** Takes {@link Transcribe} back. An older node refuses it, and goes on. */
+    record StopTranscribing(long pipeline) implements AuditMessage {}
+
     /** Asks a stage to sign what it did for a sequence's first positions. */
     record AskClaim(long pipeline, int stage, long session, int length) implements AuditMessage {
         public AskClaim {
@@ -72,7 +75,7 @@ public sealed interface AuditMessage {
         }
     }
 
-    /** Answers {@link Transcribe} and {@link Verdicts}. */
+    /** Answers {@link Transcribe}, {@link StopTranscribing} and {@link Verdicts}. */
     record Noted() implements AuditMessage {}
 
     /** Answers {@link AskClaim} and {@link Recompute}. */

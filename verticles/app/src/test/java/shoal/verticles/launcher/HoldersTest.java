@@ -247,6 +247,9 @@ class HoldersTest {
                 "coordinator.privateNodes=" + swarm.id("runner").toHex());
         swarm.awaitReady("runner");
         awaitHolding("holder", "\\.{4}xxxx");
+        // A stage that signs computes all its experts itself, but only for as long as that answer takes.
+        assertTrue(swarm.http("/v1/completions", "{\"prompt\": \"A\", \"max_tokens\": 1, \"receipt\": true}")
+                .contains("\"receipt\""));
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         do {
             assertTrue(System.nanoTime() < until);

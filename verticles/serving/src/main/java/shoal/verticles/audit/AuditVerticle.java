@@ -77,8 +77,10 @@ public final class AuditVerticle extends VerticleBase {
 
     private Future<AuditMessage> answer(PeerConnection from, AuditMessage question) {
         return switch (question) {
-            case AuditMessage.Transcribe _, AuditMessage.AskClaim _, AuditMessage.AskRows _ ->
-                bus.ask(Addresses.WITNESS, new Local.AskWitness(from.id(), question));
+            case AuditMessage.Transcribe _,
+                    AuditMessage.StopTranscribing _,
+                    AuditMessage.AskClaim _,
+                    AuditMessage.AskRows _ -> bus.ask(Addresses.WITNESS, new Local.AskWitness(from.id(), question));
             case AuditMessage.Recompute wish -> {
                 requireCoordinator(from);
                 boolean mayFetch =

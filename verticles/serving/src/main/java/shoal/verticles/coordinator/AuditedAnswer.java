@@ -83,8 +83,7 @@ final class AuditedAnswer {
         long session;
         SamplingState next = SamplingState.START;
 
-        @Nullable
-        PipelineCheck check;
+        @Nullable PipelineCheck check;
 
         Future<?> checking = Future.succeededFuture();
         boolean hasMoved;
@@ -235,7 +234,7 @@ final class AuditedAnswer {
         over = true;
         loop.stop();
         drop();
-        audits.ended(request.session());
+        audits.ended(model, request.session());
         return isFirst;
     }
 

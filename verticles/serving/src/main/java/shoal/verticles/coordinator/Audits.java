@@ -179,27 +179,38 @@ final class Audits {
         }
     }
 
-    void ended(long session) {
+    void ended(Model model, long session) {
         answers.remove(session);
+        if (transcribes && !isOn() && answers.isEmpty()) {
+            transcribes = false;
+            Served served = generations.served(model);
+            if (served != null) {
+                transcribed = transcribed.transform(
+                        _ -> tell(served.pipeline(), new AuditMessage.StopTranscribing(served.number())));
+            }
+        }
     }
 
-    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they begin to at the first receipt. */
+    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they do so only while an answer wants a receipt. */
     Future<?> transcribing(Served served) {
         if (!transcribes) {
             transcribes = true;
-            transcribed = joined(served.number(), served.pipeline());
+            // Each question has a stream of its own, so this one waits for a stop that is under way.
+            transcribed = transcribed.transform(_ -> joined(served.number(), served.pipeline()));
         }
         return dissolved.transform(_ -> transcribed);
     }
 
     /** The stages of a pipeline have taken their tasks. It never fails: a node that has not heard shows at the next checkpoint. */
     Future<?> joined(long number, Pipeline pipeline) {
+        return transcribes ? tell(pipeline, new AuditMessage.Transcribe(number, isOn())) : Future.succeededFuture();
+    }
+
+    private Future<?> tell(Pipeline pipeline, AuditMessage message) {
         List<Future<?>> asked = pipeline.hops().stream()
-                .filter(_ -> transcribes)
                 .map(Pipeline.Hop::node)
                 .distinct()
-                .<Future<?>>map(node ->
-                        calls.askIfAble(node, new AuditMessage.Transcribe(number, isOn()), AuditMessage.Noted.class))
+                .<Future<?>>map(node -> calls.askIfAble(node, message, AuditMessage.Noted.class))
                 .toList();
         return Future.join(asked).otherwiseEmpty();
     }

@@ -131,6 +131,24 @@ final class PipelineStage implements AutoCloseable {
         return witness;
     }
 
+    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageWitness#begin} */
+    void transcribe(long inputBytes) {
+        if (closed) {
+            return;
+        }
+        if (paging != null && !witness.isOn()) {
+            paging.cache().computeAllHere();
+        }
+        witness.begin(inputBytes);
+    }
+
+    void stopTranscribing() {
+        if (paging != null && witness.isOn()) {
+            paging.cache().allowElsewhere();
+        }
+        witness.pause();
+    }
+
     WireRows rows() {
         return rows;
     }
@@ -618,6 +636,7 @@ final class PipelineStage implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        stopTranscribing();
         embedding.close();
         waiting.clear();
         List.copyOf(sequences.keySet()).forEach(this::close);

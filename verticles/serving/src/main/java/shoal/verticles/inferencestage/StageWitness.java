@@ -91,6 +91,15 @@ final class StageWitness {
         }
     }
 
+    /** The transcripts stay, since the prefix cache may hand their sequences to a later answer with a receipt. */
+    void pause() {
+        on = false;
+    }
+
+    boolean isOn() {
+        return on;
+    }
+
     /** The frame whose micro-batch {@link #took} may be told of next. */
     void comes(Frame batch) {
         coming = on ? batch : null;
@@ -101,11 +110,10 @@ final class StageWitness {
         Frame frame = coming;
         coming = null;
         stage.helpers().take(); // A trial of the stage's speed may have left some.
-        if (frame == null) {
-            return;
-        }
-        if (batch.pictures() != null) {
-            forget(head);
+        if (frame == null || batch.pictures() != null) {
+            if (!entries.isEmpty()) {
+                forget(head);
+            }
             return;
         }
         ActivationType in = frame instanceof Frame.Activation rows ? rows.activationType() : ActivationType.F32;

@@ -24,13 +24,14 @@ record WitnessDesk(Peers endpoint, Profile profile, StageHost host, ComputeThrea
                 own.keySet().removeIf(task -> task.pipeline() != pipeline);
                 long bytes = rows ? profile.audit().logBytes() / Math.max(1, own.size()) : 0;
                 yield compute.run(() -> {
-                    for (PipelineStage stage : own.values()) {
-                        StagePaging paging = stage.paging();
-                        if (paging != null) {
-                            paging.cache().computeAllHere();
-                        }
-                        stage.witness().begin(bytes);
-                    }
+                    own.values().forEach(stage -> stage.transcribe(bytes));
+                    return new AuditMessage.Noted();
+                });
+            }
+            case AuditMessage.StopTranscribing(long pipeline) -> {
+                own.keySet().removeIf(task -> task.pipeline() != pipeline);
+                yield compute.run(() -> {
+                    own.values().forEach(PipelineStage::stopTranscribing);
                     return new AuditMessage.Noted();
                 });
             }

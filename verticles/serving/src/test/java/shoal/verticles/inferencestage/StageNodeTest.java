@@ -27,6 +27,8 @@ import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
+import shoal.codec.audit.AuditCodec;
+import shoal.codec.audit.AuditMessage;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
@@ -262,6 +264,24 @@ class StageNodeTest {
                 spare.join(Epoch.FIRST.next(), new Command.Senders(null, null))
                         .copies()
                         .positions());
+    }
+
+    @Test
+    void aStageSignsNothingThatWasComputedAnewWhileItKeptNoTranscript() throws Exception {
+        var claim = new AuditMessage.AskClaim(PIPELINE, 0, SESSION, 2);
+        askWitness(new AuditMessage.Transcribe(PIPELINE, false));
+        compute(0, 2, 5);
+        askWitness(new AuditMessage.StopTranscribing(PIPELINE));
+        assertInstanceOf(AuditMessage.Claimed.class, askWitness(claim), "a cached prefix keeps its transcript");
+        compute(0, 2, 6);
+        askWitness(new AuditMessage.Transcribe(PIPELINE, false));
+        assertThrows(CompletionException.class, () -> askWitness(claim));
+    }
+
+    private AuditMessage askWitness(AuditMessage question) {
+        return await(first.bus.ask(
+                Addresses.WITNESS,
+                new Local.AskWitness(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 
     private Frame.KeyValues pages(Stage stage, long session) {
