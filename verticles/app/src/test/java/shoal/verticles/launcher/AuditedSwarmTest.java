@@ -174,12 +174,17 @@ class AuditedSwarmTest {
     @Tag("slow")
     void aLyingAuditorConvictsOnlyItself() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            start(swarm, HOLD, OFTEN);
-            lies.put("spare audits", AuditedSwarmTest::flipOneBit);
+            List<String> stages = start(swarm, HOLD, OFTEN);
+            // The node that computes no stage has a stage's layers loaded, so it is that stage's auditor.
+            String idle = Stream.of("spare", "one", "other")
+                    .filter(name -> !stages.contains(name))
+                    .findFirst()
+                    .orElseThrow();
+            lies.put(idle + " audits", AuditedSwarmTest::flipOneBit);
             swarm.assertAnswers(40, WARM, () -> {});
-            assertTrue(swarm.http("/v1/shoal/evidence/" + swarm.id("spare").toHex(), "")
+            assertTrue(swarm.http("/v1/shoal/evidence/" + swarm.id(idle).toHex(), "")
                     .contains("set audit.publish"));
-            verify(Path.of(onlyVerdict(swarm, "spare").evidence()), "--model", SmallSwarm.MODEL.toString());
+            verify(Path.of(onlyVerdict(swarm, idle).evidence()), "--model", SmallSwarm.MODEL.toString());
         }
     }
 

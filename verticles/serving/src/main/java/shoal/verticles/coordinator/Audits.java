@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -235,14 +236,16 @@ final class Audits {
                 .filter(node -> !model.layout().seesTokens(layers)
                         || profile.coordinator().trusts(node.node()))
                 .toList();
-        List<Result.Capabilities> best = able.stream()
-                .filter(node -> node.node().equals(lastAuditors.get(layers))
-                        || node.loaded().stream()
+        List<Result.Capabilities> among = Stream.<Predicate<Result.Capabilities>>of(
+                        node -> node.loaded().stream()
                                 .anyMatch(has ->
                                         has.piecesRoot().equals(hop.shard().piecesRoot())
-                                                && has.layers().contains(layers)))
-                .toList();
-        List<Result.Capabilities> among = best.isEmpty() ? able : best;
+                                                && has.layers().contains(layers)),
+                        node -> node.node().equals(lastAuditors.get(layers)))
+                .map(preferred -> able.stream().filter(preferred).toList())
+                .filter(found -> !found.isEmpty())
+                .findFirst()
+                .orElse(able);
         if (among.isEmpty()) {
             return null;
         }

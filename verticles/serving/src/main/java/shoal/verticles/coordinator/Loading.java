@@ -95,6 +95,7 @@ final class Loading {
                 ? loaded
                 : loaded.compose(
                                 _ -> standBy(model, new UpkeepEffect.Introduce(node, shard, wish.layers(), neighbours)))
+                        .compose(_ -> members.update(node)) // Auditors are chosen by what they have loaded.
                         .onSuccess(_ -> LOG.info("{} stands by for layers {}", node.toShortHex(), wish.layers()));
     }
 

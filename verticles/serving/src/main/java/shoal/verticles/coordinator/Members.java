@@ -156,6 +156,13 @@ final class Members {
         return Future.join(answers).transform(_ -> Future.succeededFuture());
     }
 
+    /** Asks one node again what it holds. It never fails, since the next {@link #refresh} makes up for it. */
+    Future<?> update(NodeId id) {
+        return commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT)
+                .onSuccess(capabilities -> known.replace(id, capabilities))
+                .otherwiseEmpty();
+    }
+
     /** These are not counted on, however often they come. */
     void bar(Predicate<NodeId> isBarred) {
         barred = isBarred;
