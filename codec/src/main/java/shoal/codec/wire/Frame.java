@@ -1023,9 +1023,15 @@ public sealed interface Frame {
      * @param firstTokenMicros from the request's arrival to the first token
      * @param totalMicros from the request's arrival to the last token
      */
-    record GenerationDone(StopReason stopped, String text, long firstTokenMicros, long totalMicros) implements Frame {
+    record GenerationDone(StopReason stopped, String text, long firstTokenMicros, long totalMicros, boolean exact)
+            implements Frame {
         public GenerationDone {
             requireText("text", text, MAX_TEXT_BYTES * 16);
+        }
+
+        /** An exact answer, and the only kind that {@link Protocol#V1} can carry. */
+        public GenerationDone(StopReason stopped, String text, long firstTokenMicros, long totalMicros) {
+            this(stopped, text, firstTokenMicros, totalMicros, true);
         }
 
         @Override

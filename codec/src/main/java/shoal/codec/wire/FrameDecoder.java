@@ -406,7 +406,8 @@ public final class FrameDecoder {
                         readStopReason(c),
                         c.readText("text", 32 * 1024),
                         c.readVarint("first token micros", 0, Varint.MAX),
-                        c.readVarint("total micros", 0, Varint.MAX));
+                        c.readVarint("total micros", 0, Varint.MAX),
+                        !protocol.allowsLaterFields() || c.remaining() == 0 || c.readUnsignedByte("inexact") != 1);
             case ASK_PLAN -> new Frame.AskPlan((int) c.readVarint("sequences", 0, Frame.AskPlan.MAX_SEQUENCES + 1) - 1);
             case PLAN -> new Frame.Plan(c.readText("plan", Frame.Plan.MAX_BYTES));
             case ASK_SAMPLING -> new Frame.AskSampling();

@@ -273,6 +273,9 @@ public final class FrameEncoder {
             case Frame.GenerationDone f -> {
                 w.putByte(f.stopped().ordinal()).putText(f.text());
                 w.putVarint(f.firstTokenMicros()).putVarint(f.totalMicros());
+                if (!f.exact()) {
+                    w.putByte(1);
+                }
             }
             case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
             case Frame.Plan f -> w.putText(f.json());
