@@ -364,7 +364,8 @@ final class Asking {
                     done.stopped(),
                     done.firstTokenMicros(),
                     done.totalMicros(),
-                    receipt));
+                    receipt,
+                    done.exact()));
         }
 
         private void gone(ErrorCode code, String message) {

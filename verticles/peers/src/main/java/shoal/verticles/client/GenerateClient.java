@@ -31,7 +31,13 @@ public final class GenerateClient implements AutoCloseable {
                 new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL)));
     }
 
-    /** A whole answer. @param pieces what came with each token @param receipt as JSON; null unless it was asked for */
+    /**
+     * A whole answer.
+     *
+     * @param pieces what came with each token
+     * @param receipt as JSON; null unless it was asked for
+     * @param exact false if machines that compute other bits took part; an older coordinator does not tell
+     */
     public record Answer(
             List<Integer> promptTokens,
             List<Frame.StageEntry> stages,
@@ -41,7 +47,8 @@ public final class GenerateClient implements AutoCloseable {
             Frame.StopReason stopped,
             long firstTokenMicros,
             long totalMicros,
-            @Nullable String receipt) {
+            @Nullable String receipt,
+            boolean exact) {
         /** Tokens behind the first, per second; 0 for less than two. */
         public double tokensPerSecond() {
             long micros = totalMicros - firstTokenMicros;

@@ -19,6 +19,7 @@ final class StreamedAnswer implements Generations.Listener {
     private final StopTexts stops;
     private final AnswerClock clock;
     private final boolean receipt;
+    private boolean exact = true;
 
     StreamedAnswer(FrameStream stream, Model model, List<String> stop, long begunNanos, boolean receipt) {
         this.receipt = receipt;
@@ -57,13 +58,24 @@ final class StreamedAnswer implements Generations.Listener {
     }
 
     @Override
+    public void moved(Pipeline now, boolean isExact) {
+        exact &= isExact;
+    }
+
+    @Override
+    public void helpedInexactly() {
+        exact = false;
+    }
+
+    @Override
     public void finished(Frame.StopReason reason) {
         String rest = stops.next(detokenizer.end()) + stops.end();
         stream.send(new Frame.GenerationDone(
                         stops.stopped() ? Frame.StopReason.STOP : reason,
                         rest,
                         clock.firstMicros(),
-                        clock.totalMicros()))
+                        clock.totalMicros(),
+                        exact || !stream.peer().protocol().allowsLaterFields()))
                 .onSuccess(_ -> stream.end());
     }
 

@@ -135,7 +135,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
         on(Executors.callable(task));
     }
 
-    private static <T> T playing(Class<T> type, InvocationHandler script) {
+    static <T> T playing(Class<T> type, InvocationHandler script) {
         return type.cast(
                 java.lang.reflect.Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, script));
     }
