@@ -106,7 +106,7 @@ final class Audits {
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();
-        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers);
+        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers, generations::dropKept);
         liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
             @Override
             public void barred(NodeId node, String why) {

@@ -21,15 +21,19 @@ import shoal.codec.group.GroupMessage;
 final class GroupTrust implements Groups.Overseer {
     static final Duration EXCLUSION = Duration.ofDays(1);
 
+    /** A helper is remembered for so long after its last order. */
+    static final Duration MEMORY = Duration.ofDays(1);
+
     /** A dead coordinator's orders end with its connections, which time out well within this. */
     static final Duration LEFTOVER_ORDERS = Duration.ofMinutes(2);
 
     private final boolean audits;
     private final LongSupplier clock;
     private final Runnable changed;
+    private final Runnable forgot;
 
-    /** All helpers that each leader was ever given. A cached prefix outlives its group. */
-    private final Map<NodeId, Set<NodeId>> given = new HashMap<>();
+    /** The helpers that each leader was given, and when last. A cached prefix outlives its group. */
+    private final Map<NodeId, Map<NodeId, Long>> given = new HashMap<>();
 
     private final Map<NodeId, Long> excludedUntil = new HashMap<>();
 
@@ -46,8 +50,10 @@ final class GroupTrust implements Groups.Overseer {
     /**
      * @param audits whether they are on; an inexact helper is not used then, since it would fail each one
      * @param changed runs when {@link #mayBeInexact} may have changed, and before an inexact helper is ordered
+     * @param forgot runs when a helper is forgotten; no cached prefix may be used any more, since its claims could name that one
      */
-    GroupTrust(boolean audits, LongSupplier clock, Runnable changed) {
+    GroupTrust(boolean audits, LongSupplier clock, Runnable changed, Runnable forgot) {
+        this.forgot = forgot;
         this.audits = audits;
         this.clock = clock;
         this.changed = changed;
@@ -75,8 +81,9 @@ final class GroupTrust implements Groups.Overseer {
         List<Assignment> admitted = groups.stream()
                 .filter(group -> group.members().stream().allMatch(member -> isUsable(member.id(), reports)))
                 .toList();
-        admitted.forEach(group ->
-                given.computeIfAbsent(group.leader(), _ -> new HashSet<>()).addAll(helpers(group)));
+        remember(ordered);
+        remember(admitted);
+        forgetOld();
         ordered = admitted;
         orderedInexact.clear();
         for (Assignment group : admitted) {
@@ -88,6 +95,26 @@ final class GroupTrust implements Groups.Overseer {
         noteInexact(reports);
         changed.run();
         return admitted;
+    }
+
+    private void remember(List<Assignment> groups) {
+        for (Assignment group : groups) {
+            Map<NodeId, Long> own = given.computeIfAbsent(group.leader(), _ -> new HashMap<>());
+            helpers(group).forEach(helper -> own.put(helper, clock.getAsLong()));
+        }
+    }
+
+    private void forgetOld() {
+        long now = clock.getAsLong();
+        boolean any = false;
+        for (Map<NodeId, Long> helpers : given.values()) {
+            any |= helpers.values().removeIf(last -> now - last >= MEMORY.toNanos());
+        }
+        given.values().removeIf(Map::isEmpty);
+        inexactLeaders.retainAll(given.keySet());
+        if (any) {
+            forgot.run();
+        }
     }
 
     private void noteInexact(Map<NodeId, GroupMessage.Report> reports) {
@@ -128,11 +155,11 @@ final class GroupTrust implements Groups.Overseer {
                 .allMatch(helper -> !isExcluded(leader)
                         && !isExcluded(helper)
                         && (hasPredecessor
-                                || given.getOrDefault(leader, Set.of()).contains(helper)));
+                                || given.getOrDefault(leader, Map.of()).containsKey(helper)));
     }
 
     boolean wasHelper(NodeId node) {
-        return given.values().stream().anyMatch(helpers -> helpers.contains(node));
+        return given.values().stream().anyMatch(helpers -> helpers.containsKey(node));
     }
 
     /** These neither lead nor help for {@link #EXCLUSION}. */

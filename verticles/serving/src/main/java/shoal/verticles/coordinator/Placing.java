@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,7 +54,7 @@ import shoal.verticles.peer.RoundTrips;
 final class Placing {
     private static final Logger LOG = LoggerFactory.getLogger(Placing.class);
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
-    private static final long FRESH_NANOS = TimeUnit.MINUTES.toNanos(5);
+
     private static final int MAX_PAIRWISE = 16;
 
     /** Until then a node's own figures are of the time since. */
@@ -67,8 +68,7 @@ final class Placing {
     private final Commands commands;
     private final Profile profile;
     private final Set<NodeId> privateNodes;
-    private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
-    private final Map<Set<NodeId>, Long> measuredAt = new HashMap<>();
+    private final RoundTripBook roundTrips = new RoundTripBook();
 
     /** Since when nodes are known to compute much slower than they were measured. */
     private final Map<NodeId, Long> slowSince = new HashMap<>();
@@ -142,8 +142,7 @@ final class Placing {
             LinkTimes links = links();
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
-                    .filter(node ->
-                            now.runsOn(node.node()) || roundTrips.containsKey(Set.of(endpoint.nodeId(), node.node())))
+                    .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
                     .toList();
             return vertx.executeBlocking(
                     () -> {
@@ -181,7 +180,7 @@ final class Placing {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         Future<?> measured = keep ? Future.succeededFuture() : measureWays(all);
         return measured.compose(_ -> {
-            Map<Set<NodeId>, Long> known = Map.copyOf(roundTrips);
+            Map<Set<NodeId>, Long> known = roundTrips.all();
             return vertx.executeBlocking(
                     () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
         });
@@ -354,7 +353,9 @@ final class Placing {
 
     /** A node computes much slower than it did; its own figures will tell only later. */
     void slow(NodeId node) {
-        slowSince.put(node, System.nanoTime());
+        long now = System.nanoTime();
+        slowSince.values().removeIf(since -> now - since > SLOW_NANOS);
+        slowSince.put(node, now);
     }
 
     private Result.Capabilities asOfLate(Result.Capabilities node) {
@@ -464,10 +465,14 @@ final class Placing {
     private Future<?> measureWays(List<Result.Capabilities> nodes) {
         long now = System.nanoTime();
         var contacts = nodes.stream().map(Result.Capabilities::contact).toList();
+        roundTrips.retain(
+                Stream.concat(Stream.of(endpoint.nodeId()), contacts.stream().map(Contact::id))
+                        .collect(Collectors.toSet()),
+                now);
         boolean pairwise = contacts.size() <= MAX_PAIRWISE;
         var asking = new ArrayList<Future<?>>();
         var mine = contacts.stream()
-                .filter(contact -> !isFresh(endpoint.nodeId(), contact.id(), now))
+                .filter(contact -> !roundTrips.isFresh(endpoint.nodeId(), contact.id(), now))
                 .toList();
         if (!mine.isEmpty()) {
             asking.add(RoundTrips.measure(endpoint, mine)
@@ -476,7 +481,7 @@ final class Placing {
         for (int i = 0; pairwise && i < contacts.size(); i++) {
             NodeId node = contacts.get(i).id();
             List<Contact> others = contacts.subList(i + 1, contacts.size()).stream()
-                    .filter(contact -> !isFresh(node, contact.id(), now))
+                    .filter(contact -> !roundTrips.isFresh(node, contact.id(), now))
                     .toList();
             if (!others.isEmpty()) {
                 asking.add(commands.ask(node, new Command.PingPeers(others), Result.RoundTrips.class, PING_TIMEOUT)
@@ -489,24 +494,13 @@ final class Placing {
         return Future.join(asking).otherwiseEmpty();
     }
 
-    private boolean isFresh(NodeId a, NodeId b, long now) {
-        if (a.equals(b)) {
-            return true;
-        }
-        Long measured = measuredAt.get(Set.of(a, b));
-        return measured != null && now - measured < FRESH_NANOS;
-    }
-
     private void learn(NodeId from, NodeId to, long nanos) {
-        if (!from.equals(to)) {
-            roundTrips.put(Set.of(from, to), nanos);
-            measuredAt.put(Set.of(from, to), System.nanoTime());
-        }
+        roundTrips.learn(from, to, nanos, System.nanoTime());
     }
 
     /** The ways as far as they are measured; all of a local network count alike. */
     LinkTimes links() {
-        return links(Map.copyOf(roundTrips), endpoint.nodeId());
+        return links(roundTrips.all(), endpoint.nodeId());
     }
 
     static LinkTimes links(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {

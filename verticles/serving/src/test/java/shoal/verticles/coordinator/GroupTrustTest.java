@@ -27,6 +27,24 @@ class GroupTrustTest {
             Map.of(LEADER, report(true), CPU, report(true), GPU, report(false));
 
     private long now = -5;
+    private int forgettings;
+
+    @Test
+    void aHelperIsForgottenADayAfterItsLastOrder() {
+        GroupTrust trust = trust(false);
+        trust.admit(List.of(group(LEADER, GPU)), REPORTS);
+        now += 2 * GroupTrust.MEMORY.toNanos();
+        trust.admit(List.of(), REPORTS);
+        now += GroupTrust.MEMORY.toNanos() - 1;
+        trust.admit(List.of(), REPORTS);
+        assertTrue(trust.wasHelper(GPU));
+        assertEquals(0, forgettings);
+        now++;
+        trust.admit(List.of(), REPORTS);
+        assertFalse(trust.wasHelper(GPU));
+        assertFalse(trust.mayBeInexact(Set.of(LEADER)));
+        assertEquals(1, forgettings);
+    }
 
     @Test
     void aClaimMayNameOnlyHelpersThatWereOrdered() {
@@ -102,7 +120,7 @@ class GroupTrustTest {
     }
 
     private GroupTrust trust(boolean audits) {
-        return new GroupTrust(audits, () -> now, () -> {});
+        return new GroupTrust(audits, () -> now, () -> {}, () -> forgettings++);
     }
 
     private static List<Claim.Help> helpedBy(NodeId node) {
