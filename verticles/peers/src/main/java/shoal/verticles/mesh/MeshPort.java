@@ -23,7 +23,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 
 /**
- * Builds a node's meshes. Each member dials those of higher rank, so only helpers listen, and a node opens its port when it is first considered as one. A
+ * Builds a node's meshes. Each member dials those of higher rank, so only helpers listen, and a node opens its port when it is considered as one. A
  * caller begins with a ticket that is derived from the mesh's key and both ranks; any other caller is hung up on. This class is thread-safe,
  * and its methods block.
  */
@@ -31,11 +31,13 @@ public final class MeshPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MeshPort.class);
     private static final Duration PATIENCE = Duration.ofSeconds(5);
     private static final int MAX_CALLERS = 256;
+    static final Duration UNUSED = Duration.ofMinutes(1);
 
     private final Endpoint address;
     private final Map<Hash256, CompletableFuture<SocketChannel>> expected = new ConcurrentHashMap<>();
     private final Semaphore callers = new Semaphore(MAX_CALLERS);
     private @Nullable ServerSocketChannel server;
+    private long usedNanos;
     private boolean closed;
 
     /** @param address where it will listen; port 0 stands for any */
@@ -116,11 +118,21 @@ public final class MeshPort implements AutoCloseable {
         return new Seat(key, rank);
     }
 
-    /** The port on which it listens, from the first call on. */
+    /** Closes the port if it was neither asked for nor awaited a call for a minute. Meshes that stand do not need it. This does not block. */
+    public synchronized void closeIfUnused(long nowNanos) {
+        if (!expected.isEmpty()) {
+            usedNanos = nowNanos;
+        } else if (server != null && nowNanos - usedNanos >= UNUSED.toNanos()) {
+            forget(server);
+        }
+    }
+
+    /** The port on which it listens, from this call until {@link #closeIfUnused} closes it. */
     public synchronized int port() throws IOException {
         if (closed) {
             throw new IOException("the process stops");
         }
+        usedNanos = System.nanoTime();
         if (server == null) {
             var opened = ServerSocketChannel.open();
             try {
@@ -155,9 +167,11 @@ public final class MeshPort implements AutoCloseable {
     }
 
     /** The next invitation opens the port again. */
-    private synchronized void forget(ServerSocketChannel failed) {
-        TcpMesh.close(failed);
-        server = null;
+    private synchronized void forget(ServerSocketChannel ended) {
+        TcpMesh.close(ended);
+        if (server == ended) {
+            server = null;
+        }
     }
 
     private void admit(SocketChannel caller) {

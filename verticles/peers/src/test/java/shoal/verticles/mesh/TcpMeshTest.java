@@ -47,6 +47,31 @@ class TcpMeshTest {
         return new Pair(leader, helper.link(Set.of(0), Map.of()));
     }
 
+    @Test
+    void thePortClosesAfterAMinuteUnusedAndItsMeshesGoOn() throws IOException {
+        try (Pair pair = link()) {
+            var address = new Endpoint("127.0.0.1", port.port());
+            long minute = MeshPort.UNUSED.toNanos();
+            long later = System.nanoTime() + minute;
+            try (var _ = port.seat(Hash256.ZERO, 1)) {
+                port.closeIfUnused(later);
+            }
+            port.closeIfUnused(later + minute - 1);
+            MeshPort.probe(address);
+            port.closeIfUnused(later + minute);
+            long until = System.nanoTime() + PATIENCE / 2;
+            // The system frees the port once the thread that accepts has woken.
+            assertThrows(IOException.class, () -> {
+                while (System.nanoTime() - until < 0) {
+                    MeshPort.probe(address);
+                }
+            });
+            pair.leader().send(1, message(8));
+            assertEquals(message(8), pair.helper().receive(0, PATIENCE, () -> {}));
+        }
+        link().close();
+    }
+
     private static ByteBuffer message(int size) {
         byte[] bytes = new byte[size];
         new Random(size).nextBytes(bytes);

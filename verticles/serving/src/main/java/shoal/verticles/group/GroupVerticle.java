@@ -57,7 +57,10 @@ public final class GroupVerticle extends VerticleBase {
         around = new Surroundings(context, peers, bus, store, host, port);
         peers.onStream(StreamKind.GROUP, this::serve);
         peers.onPeerLost(this::lost);
-        vertx.setPeriodic(TEND_MILLIS, _ -> memberships.values().forEach(Membership::tend));
+        vertx.setPeriodic(TEND_MILLIS, _ -> {
+            memberships.values().forEach(Membership::tend);
+            port.closeIfUnused(System.nanoTime());
+        });
         return Future.succeededFuture();
     }
 
