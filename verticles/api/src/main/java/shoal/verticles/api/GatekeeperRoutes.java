@@ -3,11 +3,14 @@ package shoal.verticles.api;
 import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.expert.GatekeeperTraining;
+import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
@@ -26,6 +29,11 @@ record GatekeeperRoutes(CommandBus bus, ModelRouter models) {
 
     private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
         return bus.ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
+                // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
+                .map(told -> DoorServer.asksOnly(request.request())
+                        ? new Local.GatekeeperTold(
+                                Map.of("paging", told.report().getOrDefault("paging", false)))
+                        : told)
                 .onSuccess(told -> write(request, told));
     }
 
@@ -47,6 +55,12 @@ record GatekeeperRoutes(CommandBus bus, ModelRouter models) {
         Integer clusters = Fields.flag(body, "train")
                 ? Fields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
                 : null;
+        if (clusters != null && DoorServer.asksOnly(request.request())) {
+            throw ApiException.of(
+                    403,
+                    "permission_denied",
+                    "only a machine that may coordinate trains the gatekeeper. Run this on the owner's machine");
+        }
         return bus.ask(Addresses.GATEKEEPER, new Local.AskGatekeeper(clusters)).onSuccess(told -> write(request, told));
     }
 

@@ -38,6 +38,14 @@ class GatekeeperSwarmTest {
                         .POST(HttpRequest.BodyPublishers.ofString(body.replace('\'', '"')))));
     }
 
+    /** As the door hands on the request of a member that may not coordinate. */
+    private String asMember(String path, String body) throws Exception {
+        return send(HttpRequest.newBuilder(api.resolve(path))
+                .header("Content-Type", "application/json")
+                .header("Shoal-Asks-Only", "1")
+                .POST(HttpRequest.BodyPublishers.ofString(body)));
+    }
+
     private String send(HttpRequest.Builder request) throws Exception {
         return client.send(request.build(), HttpResponse.BodyHandlers.ofString())
                 .body();
@@ -91,6 +99,9 @@ class GatekeeperSwarmTest {
             JsonNode named = post("/v1/shoal/prefetch", "{'prompt':'the rabbit'}");
             assertEquals("classifier", named.at("/clusters/0/by").asString(), named::toString);
             assertTrue(named.path("experts").asInt() >= 6, named::toString);
+
+            assertEquals("{\"paging\":true}", asMember("/v1/shoal/prefetch", "{\"prompt\":\"the rabbit\"}"));
+            assertTrue(asMember("/v1/shoal/gatekeeper", "{\"train\":true}").contains("permission_denied"));
         }
     }
 }

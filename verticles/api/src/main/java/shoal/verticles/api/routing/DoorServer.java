@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.config.Profile;
@@ -33,6 +34,9 @@ import shoal.verticles.peer.Peers;
 public final class DoorServer {
     /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */
     private static final String HEADER = "Shoal-Door";
+
+    /** Marks the request of a member that may not coordinate. A client that sends it itself only gives up rights. */
+    private static final String ASKS_ONLY = "Shoal-Asks-Only";
 
     private static final int MAX_REQUESTS = 65_536;
 
@@ -74,6 +78,11 @@ public final class DoorServer {
                 sent.substring(0, word.length()).getBytes(StandardCharsets.UTF_8),
                 word.getBytes(StandardCharsets.UTF_8));
         return known ? sent.substring(word.length()).strip() : null;
+    }
+
+    /** Whether the request comes from a member that may not see other people's text. */
+    public static boolean asksOnly(HttpServerRequest request) {
+        return request.headers().contains(ASKS_ONLY);
     }
 
     private void serve(FrameStream stream) {
@@ -141,6 +150,9 @@ public final class DoorServer {
                     .setMethod(HttpMethod.valueOf(ask.method()))
                     .setURI(ask.path())
                     .putHeader(HEADER, word + " " + user(ask));
+            if (!stream.peer().right().includes(Right.COORDINATE)) {
+                options.putHeader(ASKS_ONLY, "1");
+            }
             if (profile.api().isLoopback()) {
                 options.putHeader("Host", "localhost");
             }

@@ -10,15 +10,25 @@ import io.vertx.core.http.HttpServer;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** One coordinator asks another, over QUIC on loopback, for what its HTTP server says. */
@@ -55,6 +65,59 @@ class DoorServerTest {
             int chunks = i % MOST_CHUNKS;
             assertEquals((long) chunks * CHUNK_BYTES, await(ask(client, server, "/v1/?chunks=" + chunks)));
         }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"ASK", "COMPUTE", "COORDINATE"})
+    void theRequestOfAMemberThatMayNotCoordinateIsMarked(Right right) {
+        Promise<Boolean> marked = Promise.promise();
+        HttpServer http = await(vertx.createHttpServer()
+                .requestHandler(request -> {
+                    marked.complete(DoorServer.asksOnly(request));
+                    request.response().end();
+                })
+                .listen(0, "127.0.0.1"));
+        PeerConnection member = answering(
+                PeerConnection.class,
+                Map.of(
+                        "right",
+                        right,
+                        "isTrusted",
+                        true,
+                        "has",
+                        true,
+                        "isCoordinatorOf",
+                        false,
+                        "id",
+                        new NodeId(Hash256.ZERO),
+                        "cluster",
+                        new ProfileReader().read().cluster().name()));
+        var ask = new Frame.DoorAsk("GET", "/v1/", "", "127.0.0.1", ByteBuffer.allocate(0));
+        FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
+        new DoorServer(
+                        vertx,
+                        answering(Peers.class, Map.of("onStream", stream)),
+                        new ProfileReader().read(),
+                        null,
+                        http::actualPort)
+                .start();
+        assertEquals(right != Right.COORDINATE, await(marked.future()));
+    }
+
+    /** Each method returns the value under its name, or hands it to its handler. */
+    @SuppressWarnings("unchecked")
+    private static <T> T answering(Class<T> type, Map<String, Object> values) {
+        return type.cast(java.lang.reflect.Proxy.newProxyInstance(
+                type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
+                    Object value = values.get(method.getName());
+                    if (value != null
+                            && arguments != null
+                            && arguments[arguments.length - 1] instanceof Consumer<?> handler) {
+                        ((Consumer<Object>) handler).accept(value);
+                        return null;
+                    }
+                    return value;
+                }));
     }
 
     /** @return how many bytes the answer has */
