@@ -179,6 +179,8 @@ public final class Addresses {
     /** A process of the cluster is gone. */
     public static final Topic<Local.MemberLost> MEMBER_LOST = new Topic<>("local.member-lost");
 
+    public static final Topic<Local.MembersRemoved> MEMBERS_REMOVED = new Topic<>("local.members-removed");
+
     /** This process can no longer compute. */
     public static final Topic<Local.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");
 

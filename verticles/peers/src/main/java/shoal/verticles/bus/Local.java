@@ -315,6 +315,9 @@ public sealed interface Local {
     /** A process of the cluster is gone. */
     record MemberLost(NodeId node) implements Local {}
 
+    /** These machines are no longer in the roster, and cannot come back without a new invitation. */
+    record MembersRemoved(List<NodeId> machines) implements Local {}
+
     /** What a generation is to go on with. */
     sealed interface Prompt {
         record Text(String text) implements Prompt {}

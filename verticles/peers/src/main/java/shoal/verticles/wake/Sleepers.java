@@ -88,6 +88,7 @@ final class Sleepers {
                 coordinatorsReason = news.reason();
             }
         });
+        bus.listen(Addresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(offers::remove));
         vertx.setPeriodic(POLL_MILLIS, _ -> poll());
     }
 

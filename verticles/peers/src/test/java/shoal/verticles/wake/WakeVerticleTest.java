@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
@@ -15,12 +16,15 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.WakeRequest;
+import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks for no magic packet, since that would leave by this machine's real network; WakeIT does so in namespaces. */
@@ -57,6 +61,33 @@ class WakeVerticleTest {
                         .await());
         assertEquals(ErrorCode.NOT_ALLOWED, refusal.code());
         assertFalse(WakeRequest.send(fromNode, _ -> {}).await());
+    }
+
+    @Test
+    void noRequestWaitsForARemovedMember() throws Exception {
+        QuicEndpoint node = open(Role.NODE);
+        QuicEndpoint coordinator = open(Role.COORDINATOR);
+        CommandBus bus = CommandBus.install(vertx);
+        node.onStream(
+                StreamKind.WAKE, stream -> stream.onFrame(_ -> stream.send(new Frame.WakeOffer(2, 0xc0000200, 24))));
+        try (var log = new CapturedLog()) {
+            vertx.deployVerticle(_ -> {
+                        var sleepers = new Sleepers(vertx, coordinator, bus, "c", _ -> Future.succeededFuture(false));
+                        sleepers.start();
+                        bus.answerLocally(Addresses.NEED_NODES, _ -> sleepers.need(_ -> {}));
+                        bus.answerLocally(Addresses.SWARM_STATE, _ -> Future.failedFuture("it looks whom to wake"));
+                        return coordinator.connect(node.contact());
+                    })
+                    .await();
+            bus.tell(Addresses.SWARM_READY, new Local.SwarmReady("m", List.of(), List.of()));
+            log.awaitLine("node .* may sleep; .*");
+        }
+        node.close().await();
+        assertThrows(
+                CommandBus.LocalFailure.class,
+                () -> bus.ask(Addresses.NEED_NODES, new Local.NeedNodes()).await());
+        bus.tell(Addresses.MEMBERS_REMOVED, new Local.MembersRemoved(List.of(node.nodeId())));
+        assertFalse(bus.ask(Addresses.NEED_NODES, new Local.NeedNodes()).await());
     }
 
     private QuicEndpoint open(Role role) {
