@@ -26,6 +26,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -54,6 +55,7 @@ public final class MembershipVerticle extends VerticleBase {
     private final SwarmBook book;
     private final Endpoint here;
     private final Set<NodeId> calling = new HashSet<>();
+    private List<NodeId> members = List.of();
     private Runnable stopListening = () -> {};
 
     /** @param here where the other roles of this process reach this one */
@@ -72,6 +74,7 @@ public final class MembershipVerticle extends VerticleBase {
                 exchange(peer);
             }
         });
+        members = memberIds();
         stopListening = book.onChange(() -> context.runOnContext(_ -> changed()));
         // The roles of one process meet on loopback, so that they stay together when the machine loses its network.
         List<Future<PeerConnection>> siblings =
@@ -111,12 +114,21 @@ public final class MembershipVerticle extends VerticleBase {
         }
     }
 
+    private List<NodeId> memberIds() {
+        return book.roster().members().stream().map(Member::id).toList();
+    }
+
     private void changed() {
+        List<NodeId> now = memberIds();
+        var removed = new Local.MembersRemoved(
+                members.stream().filter(id -> !now.contains(id)).toList());
+        members = now;
         introduce();
         peers.connected()
                 .compose(all -> Future.join(all.stream().map(this::exchange).toList()))
                 .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)
-                .onComplete(_ -> peers.readmit());
+                .transform(_ -> peers.readmit())
+                .onComplete(_ -> bus.tell(Addresses.MEMBERS_REMOVED, removed));
     }
 
     private void call() {
