@@ -17,7 +17,9 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.UncodedFailures;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.json.JsonFactory;
@@ -77,6 +79,10 @@ public final class EnvelopeCodec {
                 json.put("request_id", failure.requestId());
                 json.put("status", "error");
                 json.put("error", failure.error());
+                if (failure.code() != ErrorCode.INTERNAL
+                        || UncodedFailures.ofCommand(failure.error()) != ErrorCode.INTERNAL) {
+                    json.put("code", failure.code().number());
+                }
             }
         }
         String text = JSON.writeValueAsString(json);
@@ -146,6 +152,16 @@ public final class EnvelopeCodec {
                 params.put("close", task.close());
                 params.put("model", task.term().model().toHex());
                 params.put("term", task.term().number());
+                Command.Senders senders = task.senders();
+                if (senders != null) {
+                    ObjectNode named = params.putObject("senders");
+                    if (senders.previous() != null) {
+                        named.put("previous", senders.previous().toHex());
+                    }
+                    if (senders.copied() != null) {
+                        named.put("copied", senders.copied().toHex());
+                    }
+                }
             }
             case Command.StandBy stand -> {
                 params.put("shard_id", stand.shardId());
@@ -467,8 +483,8 @@ public final class EnvelopeCodec {
             Fields params = json.objectOrEmpty("params");
             return new Envelope.Request(requestId, from, to, command(command, params));
         } catch (MalformedException | IllegalArgumentException refused) {
-            throw new BadRequestException(
-                    new Envelope.Failure(command, requestId, String.valueOf(refused.getMessage())));
+            throw new BadRequestException(new Envelope.Failure(
+                    command, requestId, String.valueOf(refused.getMessage()), ErrorCode.MALFORMED));
         }
     }
 
@@ -481,7 +497,11 @@ public final class EnvelopeCodec {
         try {
             return switch (status) {
                 case "success" -> new Envelope.Success(command, requestId, result(command, json.object("result")));
-                case "error" -> new Envelope.Failure(command, requestId, json.text("error"));
+                case "error" ->
+                    json.has("code")
+                            ? new Envelope.Failure(
+                                    command, requestId, json.text("error"), ErrorCode.ofNumber(json.integer("code")))
+                            : new Envelope.Failure(command, requestId, json.text("error"));
                 default -> throw new MalformedException("status is '" + status + "', allowed are success, error");
             };
         } catch (IllegalArgumentException refused) {
@@ -584,7 +604,13 @@ public final class EnvelopeCodec {
                 params.activationType("activations"),
                 params.integer("context_length"),
                 params.flagOr("close", false),
-                new Command.Term(params.hash("model"), params.integer("term")));
+                new Command.Term(params.hash("model"), params.integer("term")),
+                params.has("senders") ? senders(params.object("senders")) : null);
+    }
+
+    private static Command.Senders senders(Fields json) {
+        return new Command.Senders(
+                json.has("previous") ? json.node("previous") : null, json.has("copied") ? json.node("copied") : null);
     }
 
     private static Sampling sampling(Fields json) {

@@ -21,6 +21,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
+import shoal.codec.wire.ErrorCode;
 
 /**
  * Machines in virtual time around the real {@link Upkeep}, {@link Liveness} and planner. Loading and canaries take their time, a node
@@ -56,6 +57,9 @@ final class UpkeepWorld {
         final Set<LayerRange> loaded = new TreeSet<>();
         final long memory;
         long layerNanos = 1_000_000;
+
+        /** What other work takes of its memory, which the planner does not know. */
+        long occupied;
 
         /** One way, to every other machine. */
         long distanceNanos;
@@ -278,8 +282,8 @@ final class UpkeepWorld {
                     .filter(other -> other.last() < layers.first() || other.first() > layers.last())
                     .mapToLong(parts::weights)
                     .sum();
-            if (!here && taken + parts.weights(layers) > node.memory) {
-                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it needs a larger compute.memoryBytes"));
+            if (!here && taken + parts.weights(layers) > node.memory - node.occupied) {
+                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
             } else {
                 node.loaded.add(layers);
                 node.measured = true;

@@ -325,6 +325,9 @@ public sealed interface Local {
     /** A process of the cluster is gone. */
     record MemberLost(NodeId node) implements Local {}
 
+    /** These machines are no longer in the roster, and cannot come back without a new invitation. */
+    record MembersRemoved(List<NodeId> machines) implements Local {}
+
     /** What a generation is to go on with. */
     sealed interface Prompt {
         record Text(String text) implements Prompt {}
@@ -432,8 +435,11 @@ public sealed interface Local {
     /** Which node runs which layers, and with which kernels. */
     record StageRun(NodeId node, LayerRange layers, String kernels) {}
 
-    /** @param reason why no request can go on until a node joins; empty when that is over */
-    record Waiting(String reason) implements Local {}
+    /**
+     * @param reason why no request can go on until a node joins; empty when that is over
+     * @param byWaking whether the waking of nodes tells it, and not the placement
+     */
+    record Waiting(String reason, boolean byWaking) implements Local {}
 
     /** A request has come while the swarm is not ready. */
     record NeedNodes() implements Local {}

@@ -234,7 +234,7 @@ final class AuditedAnswer {
         over = true;
         loop.stop();
         drop();
-        audits.ended(request.session());
+        audits.ended(model, request.session());
         return isFirst;
     }
 

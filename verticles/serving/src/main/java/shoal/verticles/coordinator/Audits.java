@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -105,7 +106,7 @@ final class Audits {
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();
-        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers);
+        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers, generations::dropKept);
         liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
             @Override
             public void barred(NodeId node, String why) {
@@ -179,27 +180,38 @@ final class Audits {
         }
     }
 
-    void ended(long session) {
+    void ended(Model model, long session) {
         answers.remove(session);
+        if (transcribes && !isOn() && answers.isEmpty()) {
+            transcribes = false;
+            Served served = generations.served(model);
+            if (served != null) {
+                transcribed = transcribed.transform(
+                        _ -> tell(served.pipeline(), new AuditMessage.StopTranscribing(served.number())));
+            }
+        }
     }
 
-    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they begin to at the first receipt. */
+    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they do so only while an answer wants a receipt. */
     Future<?> transcribing(Served served) {
         if (!transcribes) {
             transcribes = true;
-            transcribed = joined(served.number(), served.pipeline());
+            // Each question has a stream of its own, so this one waits for a stop that is under way.
+            transcribed = transcribed.transform(_ -> joined(served.number(), served.pipeline()));
         }
         return dissolved.transform(_ -> transcribed);
     }
 
     /** The stages of a pipeline have taken their tasks. It never fails: a node that has not heard shows at the next checkpoint. */
     Future<?> joined(long number, Pipeline pipeline) {
+        return transcribes ? tell(pipeline, new AuditMessage.Transcribe(number, isOn())) : Future.succeededFuture();
+    }
+
+    private Future<?> tell(Pipeline pipeline, AuditMessage message) {
         List<Future<?>> asked = pipeline.hops().stream()
-                .filter(_ -> transcribes)
                 .map(Pipeline.Hop::node)
                 .distinct()
-                .<Future<?>>map(node ->
-                        calls.askIfAble(node, new AuditMessage.Transcribe(number, isOn()), AuditMessage.Noted.class))
+                .<Future<?>>map(node -> calls.askIfAble(node, message, AuditMessage.Noted.class))
                 .toList();
         return Future.join(asked).otherwiseEmpty();
     }
@@ -224,14 +236,16 @@ final class Audits {
                 .filter(node -> !model.layout().seesTokens(layers)
                         || profile.coordinator().trusts(node.node()))
                 .toList();
-        List<Result.Capabilities> best = able.stream()
-                .filter(node -> node.node().equals(lastAuditors.get(layers))
-                        || node.loaded().stream()
+        List<Result.Capabilities> among = Stream.<Predicate<Result.Capabilities>>of(
+                        node -> node.loaded().stream()
                                 .anyMatch(has ->
                                         has.piecesRoot().equals(hop.shard().piecesRoot())
-                                                && has.layers().contains(layers)))
-                .toList();
-        List<Result.Capabilities> among = best.isEmpty() ? able : best;
+                                                && has.layers().contains(layers)),
+                        node -> node.node().equals(lastAuditors.get(layers)))
+                .map(preferred -> able.stream().filter(preferred).toList())
+                .filter(found -> !found.isEmpty())
+                .findFirst()
+                .orElse(able);
         if (among.isEmpty()) {
             return null;
         }

@@ -131,6 +131,24 @@ final class PipelineStage implements AutoCloseable {
         return witness;
     }
 
+    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageWitness#begin} */
+    void transcribe(long inputBytes) {
+        if (closed) {
+            return;
+        }
+        if (paging != null && !witness.isOn()) {
+            paging.cache().computeAllHere();
+        }
+        witness.begin(inputBytes);
+    }
+
+    void stopTranscribing() {
+        if (paging != null && witness.isOn()) {
+            paging.cache().allowElsewhere();
+        }
+        witness.pause();
+    }
+
     WireRows rows() {
         return rows;
     }
@@ -186,7 +204,7 @@ final class PipelineStage implements AutoCloseable {
 
     private @Nullable Frame run(
             Command.ExecuteTask task, BatchHead head, List<Integer> busyBefore, Supplier<Batch.Input> source) {
-        head.slices().stream().filter(Slice::copied).forEach(slice -> takeUp(head.pipeline(), slice));
+        head.slices().stream().filter(Slice::copied).forEach(slice -> takeUp(task, slice));
         List<Long> lacking = ledger.lacking(head, this::resumes);
         if (!lacking.isEmpty()) {
             return failed(head, lacking, ErrorCode.NOT_FOUND, "it lacks what came before");
@@ -316,11 +334,12 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** What it lacks of a sequence, as far as it was sent copies of it. */
-    private void takeUp(long pipeline, Slice slice) {
+    private void takeUp(Command.ExecuteTask task, Slice slice) {
         if (ledger.length(slice.session()) >= slice.firstPosition()) {
             return;
         }
-        SequenceMemory memory = shelf.take(pipeline, stage, slice.session(), slice.firstPosition());
+        SequenceMemory memory =
+                shelf.take(task.pipeline(), stage, task::isCopiedStage, slice.session(), slice.firstPosition());
         if (memory != null) {
             closeMemory(slice.session());
             sequences.put(slice.session(), memory);
@@ -617,6 +636,7 @@ final class PipelineStage implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        stopTranscribing();
         embedding.close();
         waiting.clear();
         List.copyOf(sequences.keySet()).forEach(this::close);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -30,6 +31,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
@@ -57,6 +59,8 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
     /** Gets an entry whenever the nodes are asked about a prefix. */
     final BlockingQueue<String> prefixQuestions = new LinkedBlockingQueue<>();
 
+    final Set<Contact> closed = new HashSet<>();
+    Future<?> joins = Future.succeededFuture();
     String order = "cpu";
     Consumer<Frame> onSend = _ -> {};
     private final ArrayDeque<BatchHead> unanswered = new ArrayDeque<>();
@@ -66,7 +70,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
         try (InputStream in = ScriptedStages.class.getResourceAsStream("/models/stories-q8_0.gguf")) {
             Files.copy(in, file);
         }
-        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 1);
+        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 2);
     }
 
     static Contact node(int number) {
@@ -74,14 +78,18 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
                 new NodeId(Hash256.sha256(new byte[] {(byte) number})), List.of(new Endpoint("127.0.0.1", 1)));
     }
 
-    Pipeline pipeline(int epoch, int node) {
-        var hop = new Pipeline.Hop(model.manifest().shards().getFirst(), node(node), "cpu", Set.of(ActivationType.F32));
-        return new Pipeline(new Epoch(epoch), List.of(hop));
+    Pipeline pipeline(int epoch, int first, int last) {
+        List<ModelManifest.Shard> shards = model.manifest().shards();
+        return new Pipeline(
+                new Epoch(epoch),
+                List.of(
+                        new Pipeline.Hop(shards.getFirst(), node(first), "cpu", Set.of(ActivationType.F32)),
+                        new Pipeline.Hop(shards.getLast(), node(last), "cpu", Set.of(ActivationType.F32))));
     }
 
-    /** One that runs on node 1. */
+    /** One that runs on nodes 1 and 2. */
     Served served() {
-        Pipeline first = pipeline(1, 1);
+        Pipeline first = pipeline(1, 1, 2);
         var served = new Served(
                 vertx,
                 this,
@@ -96,13 +104,18 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
 
     /** Answers all work, and what follows from it. */
     void answer(Served served) {
+        answer(served, served.pipeline().hops().getLast().node());
+    }
+
+    void answer(Served served, Contact sender) {
         for (BatchHead head = unanswered.poll(); head != null; head = unanswered.poll()) {
             List<Frame.SampledToken> tokens = head.slices().stream()
                     .filter(Slice::sample)
                     .map(slice ->
                             new Frame.SampledToken(slice.session(), slice.end(), 7, 0, List.of(), SamplingState.START))
                     .toList();
-            served.hear(new Frame.TokensSampled(PIPELINE, head.epoch(), head.number(), List.of(1), tokens));
+            served.hear(
+                    sender.id(), new Frame.TokensSampled(PIPELINE, head.epoch(), head.number(), List.of(1, 1), tokens));
         }
     }
 
@@ -122,7 +135,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
         on(Executors.callable(task));
     }
 
-    private static <T> T playing(Class<T> type, InvocationHandler script) {
+    static <T> T playing(Class<T> type, InvocationHandler script) {
         return type.cast(
                 java.lang.reflect.Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, script));
     }
@@ -141,6 +154,9 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
     @Override
     public Future<Result.TaskAccepted> ask(Pipeline.Hop hop, Command.ExecuteTask task) {
         tasks.add(task);
+        if (task.close()) {
+            closed.add(hop.node());
+        }
         return Future.succeededFuture(new Result.TaskAccepted(
                 PIPELINE, task.stage(), true, 1000, true, order, 0, Result.HeldCopies.NONE, 512, 0, false, true));
     }
@@ -160,7 +176,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
 
     @Override
     public Future<?> joined(long number, Pipeline now) {
-        return Future.succeededFuture();
+        return joins;
     }
 
     @Override

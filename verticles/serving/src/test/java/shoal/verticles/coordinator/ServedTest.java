@@ -3,6 +3,7 @@ package shoal.verticles.coordinator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Future;
@@ -10,9 +11,13 @@ import io.vertx.core.Promise;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -21,6 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Epoch;
+import shoal.codec.command.Command;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ErrorCode;
@@ -115,7 +121,7 @@ class ServedTest {
         stages.run(() -> {
             Client faulty = submit(1, 2, "moved");
             Client other = submit(2, 2, "");
-            Future<Void> proven = served.tryOn(stages.pipeline(2, 2));
+            Future<Void> proven = served.tryOn(stages.pipeline(2, 3, 4));
             stages.answer(served);
             assertTrue(proven.succeeded());
             assertEquals(List.of("INTERNAL"), faulty.heard);
@@ -162,5 +168,60 @@ class ServedTest {
                     assertInstanceOf(Local.GenerationNews.Broken.class, outcome.result())
                             .code());
         });
+    }
+
+    @Test
+    void tokensAreTakenOnlyFromTheLastStage() throws Exception {
+        stages.run(() -> {
+            Client client = submit(1, 2, "");
+            stages.answer(served, ScriptedStages.node(1));
+            assertEquals(List.of(), client.heard);
+        });
+    }
+
+    @Test
+    void eachStageIsToldItsPreviousStageAndWhoseCopiesCount() throws Exception {
+        stages.run(() -> {
+            served.standBy(Arrays.asList(null, ScriptedStages.node(3)));
+            served.tryOn(stages.pipeline(2, 1, 3));
+            stages.tasks.clear();
+            served.tryOn(stages.pipeline(3, 1, 3)); // The spare still has the copies of node 2 at a second try.
+            assertEquals(
+                    List.of(
+                            new Command.Senders(null, null),
+                            new Command.Senders(
+                                    ScriptedStages.node(1).id(),
+                                    ScriptedStages.node(2).id())),
+                    stages.tasks.stream().map(Command.ExecuteTask::senders).toList());
+        });
+    }
+
+    @Test
+    void closingDuringAMoveClosesEveryStageThatWasGivenATask() throws Exception {
+        stages.run(() -> {
+            stages.joins = Promise.promise().future();
+            served.tryOn(stages.pipeline(2, 1, 3));
+            served.tryOn(stages.pipeline(3, 1, 4));
+            stages.closed.clear();
+            served.close(ErrorCode.LOST, "it is over");
+            assertEquals(
+                    IntStream.rangeClosed(1, 4).mapToObj(ScriptedStages::node).collect(Collectors.toSet()),
+                    stages.closed);
+        });
+    }
+
+    @Test
+    void prefixesAreKeptAgainOnceNothingOfTheOtherOrderRuns() throws Exception {
+        Client client = stages.on(() -> {
+            submit(1, 2, "");
+            stages.order = "gpu";
+            served.tryOn(stages.pipeline(2, 3, 4));
+            stages.answer(served);
+            return submit(2, 300, "");
+        });
+        assertNotNull(stages.prefixQuestions.poll(30, TimeUnit.SECONDS), "the nodes are asked to restore it");
+        stages.run(() -> stages.answer(served));
+        assertEquals(WHOLE, client.heard);
+        assertNotNull(stages.prefixQuestions.poll(30, TimeUnit.SECONDS), "the nodes are asked to keep it");
     }
 }
