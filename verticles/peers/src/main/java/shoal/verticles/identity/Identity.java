@@ -50,7 +50,7 @@ import shoal.verticles.config.TextFile;
  * as PEM in one file that only its owner may read. Losing the file loses the node's id and nothing else.
  */
 public final class Identity implements Signer {
-    private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
+    static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
     private static final int SET_GROUP_ID = 02000;
 
     /**
@@ -120,7 +120,7 @@ public final class Identity implements Signer {
                 Files.createDirectories(parent);
             }
             try {
-                made.write(file);
+                writeOwnerOnly(file, made.keyPem() + made.certificatePem());
                 return made;
             } catch (FileAlreadyExistsException somebodyWasFaster) {
                 return read(file);
@@ -168,20 +168,21 @@ public final class Identity implements Signer {
         return new Identity(key, certificate);
     }
 
-    private void write(Path file) throws IOException {
+    /** Makes the file whole or not at all. @throws FileAlreadyExistsException if there is one */
+    static void writeOwnerOnly(Path file, String text) throws IOException {
         Path temporary = Files.createTempFile(file.toAbsolutePath().getParent(), "identity", ".tmp");
         try {
             if (supportsPosix(temporary)) {
                 Files.setPosixFilePermissions(temporary, OWNER_ONLY);
             }
-            Files.writeString(temporary, keyPem() + certificatePem(), StandardOpenOption.TRUNCATE_EXISTING);
+            Files.writeString(temporary, text, StandardOpenOption.TRUNCATE_EXISTING);
             Files.createLink(file, temporary);
         } finally {
             Files.deleteIfExists(temporary);
         }
     }
 
-    private static boolean supportsPosix(Path file) {
+    static boolean supportsPosix(Path file) {
         return file.getFileSystem().supportedFileAttributeViews().contains("posix");
     }
 
