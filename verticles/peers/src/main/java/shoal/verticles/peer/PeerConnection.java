@@ -30,8 +30,14 @@ public interface PeerConnection {
     /** In a cluster without memberships, every admitted peer has {@link Right#COORDINATE}. */
     Right right();
 
-    /** Whether the peer has proven the secret or a membership, or runs on this machine. */
+    /** Whether the peer has proven the secret or a membership, or {@link #isLocal}. */
     boolean isTrusted();
+
+    /**
+     * Whether it is a process of this machine. It comes from loopback, and has proven the cluster's secret or the user's local one;
+     * only a cluster without a secret and without invitations takes the address for enough.
+     */
+    boolean isLocal();
 
     /** Whether it may act as a coordinator of the cluster. */
     default boolean isCoordinatorOf(String cluster) {
@@ -42,8 +48,8 @@ public interface PeerConnection {
     }
 
     /**
-     * The address that packets come from. A peer behind a relay or a tunnel has an alias in 240.0.0.0/8 here, so a loopback address
-     * always means a process on this machine.
+     * The address that packets come from. A peer behind a relay or a tunnel has an alias in 240.0.0.0/8 here. One behind a forwarder
+     * has a loopback address, so no right may depend on this.
      */
     Endpoint remote();
 

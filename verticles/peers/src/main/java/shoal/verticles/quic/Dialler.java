@@ -167,9 +167,7 @@ final class Dialler {
 
     private Future<QuicPeer> greet(
             QuicConnection connection, Endpoint target, @Nullable ClusterSecret secret, boolean guest) {
-        Promise<QuicPeer> connected = loop.promise();
-        greeting.greet(connection, target, secret, guest, connected);
-        return connected.future();
+        return greeting.greet(connection, target, secret, guest, loop);
     }
 
     private static PeerRefusedException silent(Endpoint target, Throwable failure) {

@@ -1,9 +1,11 @@
 package shoal.verticles.quic;
 
+import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.net.QuicConnection;
 import io.vertx.core.net.QuicStream;
 import io.vertx.core.net.SocketAddress;
@@ -13,10 +15,13 @@ import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -34,6 +39,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.Reach;
 
 /**
  * Exchanges hello and welcome, the first frames of a connection. Afterwards each side knows the other's identity, and that both belong
@@ -44,6 +50,10 @@ final class Greeting {
     static final String VERSION_PROTOCOL = "shoal/version";
 
     static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
+
+    /** A peer that is refused has so long to read why. */
+    private static final Duration FAREWELL = Duration.ofSeconds(1);
+
     private static final Logger LOG = LoggerFactory.getLogger(Greeting.class);
 
     private final QuicEndpoint endpoint;
@@ -60,52 +70,64 @@ final class Greeting {
 
     // ------------------------------------------------------------------------------------ the side that dials
 
-    /** Says hello, and completes the promise once the peer has said welcome. */
-    void greet(
+    /**
+     * Says hello, and completes once the peer has said welcome.
+     *
+     * @param reading of the cluster's secret, if there is one
+     */
+    Future<QuicPeer> greet(
             QuicConnection connection,
             Endpoint target,
-            @Nullable ClusterSecret secret,
+            @Nullable ClusterSecret reading,
             boolean guest,
-            Promise<QuicPeer> connected) {
+            ContextInternal loop) {
+        Promise<QuicPeer> connected = loop.promise();
         NodeId id = peerId(connection);
         if (id == null) {
             connected.tryFail(new PeerRefusedException(ErrorCode.LOST, target + " showed no certificate."));
             connection.close();
-            return;
+            return connected.future();
         }
         long timer = vertx.setTimer(HELLO_TIMEOUT.toMillis(), _ -> {
             connected.tryFail(new PeerRefusedException(ErrorCode.LOST, target + " does not say welcome."));
             connection.close();
         });
         connected.future().onComplete(_ -> vertx.cancelTimer(timer));
-        connection.closeHandler(_ -> connected.tryFail(new PeerRefusedException(
-                ErrorCode.VERSION,
-                target
-                        + " closed the connection during the hello. It refuses this machine, or speaks another protocol than "
-                        + settings.protocol() + ".")));
-        connection.openStream().onFailure(connected::tryFail).onSuccess(stream -> {
-            var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
-            stream.handler(bytes -> {
-                try {
-                    decoder.feed(
-                            ByteBuffer.wrap(bytes.getBytes()),
-                            frame -> welcomed(connection, stream, id, target, guest, frame, connected));
-                } catch (MalformedException malformed) {
-                    connected.tryFail(
-                            new PeerRefusedException(ErrorCode.MALFORMED, target + ": " + malformed.getMessage()));
-                    connection.close();
-                }
-            });
-            Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
-            var hello = new Frame.Hello(
-                    settings.software(),
-                    settings.role(),
-                    settings.cluster(),
-                    endpoint.advertised(),
-                    proof,
-                    introduction(connection, guest));
-            stream.write(opening(StreamKind.CONTROL, hello));
-        });
+        // A peer that refuses says so. One that closes has had to make room, so another attempt may succeed.
+        connection.closeHandler(_ -> connected.tryFail(
+                new PeerRefusedException(ErrorCode.LOST, target + " closed the connection during the hello.")));
+        Endpoint remote = remote(connection);
+        // A swarm that has started since this endpoint did may have made the local secret.
+        Future<?> prepared = Reach.isLoopback(remote) ? gate.prepare(loop) : Future.succeededFuture();
+        prepared.compose(_ -> connection.openStream())
+                .onFailure(failure -> connected.tryFail(new PeerRefusedException(
+                        ErrorCode.LOST, target + " takes no hello: " + QuicEndpoint.rootMessage(failure) + ".")))
+                .onSuccess(stream -> {
+                    stream.exceptionHandler(failure -> LOG.debug("the hello to {}: {}", target, failure.toString()));
+                    var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
+                    stream.handler(bytes -> {
+                        try {
+                            decoder.feed(
+                                    ByteBuffer.wrap(bytes.getBytes()),
+                                    frame -> welcomed(connection, stream, id, target, guest, frame, connected));
+                        } catch (MalformedException malformed) {
+                            connected.tryFail(new PeerRefusedException(
+                                    ErrorCode.MALFORMED, target + ": " + malformed.getMessage()));
+                            connection.close();
+                        }
+                    });
+                    ClusterSecret secret = reading == null ? gate.secretFor(remote) : reading;
+                    Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
+                    var hello = new Frame.Hello(
+                            settings.software(),
+                            settings.role(),
+                            settings.cluster(),
+                            endpoint.advertised(),
+                            proof,
+                            introduction(connection, guest));
+                    stream.write(opening(StreamKind.CONTROL, hello));
+                });
+        return connected.future();
     }
 
     private void welcomed(
@@ -166,20 +188,13 @@ final class Greeting {
 
     // ------------------------------------------------------------------------------------ the side that is dialled
 
-    /** Waits for the peer's hello, and answers it. */
-    void readHello(
-            QuicConnection connection,
-            NodeId id,
-            QuicStream stream,
-            Buffer rest,
-            @Nullable QuicPeer[] holder,
-            long timer) {
+    /** Waits for the peer's hello, and answers it. A refusal is final: nothing after it is read. */
+    void readHello(QuicConnection connection, NodeId id, QuicStream stream, Buffer rest, @Nullable QuicPeer[] holder) {
         var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
         Handler<Buffer> read = bytes -> {
             try {
                 decoder.feed(ByteBuffer.wrap(bytes.getBytes()), frame -> {
                     if (frame instanceof Frame.Hello hello && holder[0] == null) {
-                        vertx.cancelTimer(timer);
                         holder[0] = answerHello(connection, id, stream, hello);
                     } else if (holder[0] != null) {
                         holder[0].heard(frame);
@@ -187,6 +202,8 @@ final class Greeting {
                 });
             } catch (MalformedException malformed) {
                 refuse(connection, stream, ErrorCode.MALFORMED, String.valueOf(malformed.getMessage()));
+            } catch (PeerRefusedException refused) {
+                refuse(connection, stream, refused.code(), String.valueOf(refused.getMessage()));
             }
         };
         stream.handler(read);
@@ -195,27 +212,15 @@ final class Greeting {
         }
     }
 
-    private @Nullable QuicPeer answerHello(QuicConnection connection, NodeId id, QuicStream stream, Frame.Hello hello) {
+    /** @throws PeerRefusedException whose message names this side's software or cluster only to a peer that the gate lets in */
+    private QuicPeer answerHello(QuicConnection connection, NodeId id, QuicStream stream, Frame.Hello hello) {
         if (VERSION_PROTOCOL.equals(connection.applicationLayerProtocol())) {
-            return refuse(
-                    connection,
-                    stream,
+            throw new PeerRefusedException(
                     ErrorCode.VERSION,
-                    "this " + settings.role().text() + " (" + settings.software() + ") speaks " + settings.protocol()
-                            + ", " + hello.software() + " speaks another version. Run the same version on both.");
+                    "this " + settings.role().text() + " speaks " + settings.protocol()
+                            + ", and this machine another version. Run the same version on both.");
         }
         boolean guest = hello.introduction().has(Feature.GUEST);
-        if (!guest
-                && !hello.cluster().isEmpty()
-                && !settings.cluster().isEmpty()
-                && !hello.cluster().equals(settings.cluster())) {
-            return refuse(
-                    connection,
-                    stream,
-                    ErrorCode.CLUSTER,
-                    "this " + settings.role().text() + " serves cluster '" + settings.cluster() + "', not '"
-                            + hello.cluster() + "'. Change cluster.name, or pass --cluster.");
-        }
         Endpoint remote = remote(connection);
         var said = new QuicPeer.Said(
                 hello.role(),
@@ -223,30 +228,53 @@ final class Greeting {
                 reachable(hello.endpoints(), id, connection, remote.host()),
                 hello.secretProof(),
                 hello.introduction());
-        Gate.Pass pass;
-        try {
-            pass = gate.judge(id, said, remote, guest);
-        } catch (PeerRefusedException refused) {
-            return refuse(connection, stream, refused.code(), String.valueOf(refused.getMessage()));
+        Gate.Pass pass = gate.judge(id, said, remote, guest);
+        if (!guest
+                && !hello.cluster().isEmpty()
+                && !settings.cluster().isEmpty()
+                && !hello.cluster().equals(settings.cluster())) {
+            throw new PeerRefusedException(
+                    ErrorCode.CLUSTER,
+                    "this " + settings.role().text() + " serves cluster '" + settings.cluster() + "', not '"
+                            + hello.cluster() + "'. Change cluster.name, or pass --cluster.");
         }
+        endpoint.makeRoom(connection, pass.right());
         var peer = new QuicPeer(endpoint, connection, id, said, pass, remote, false, guest);
-        ClusterSecret secret = gate.provenBy(hello.secretProof(), id);
-        Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
-        boolean member = !guest
-                && pass.right().includes(Right.COORDINATE)
-                && hello.cluster().equals(settings.cluster());
-        stream.write(Buffer.buffer(FrameEncoder.toBytes(new Frame.Welcome(
-                settings.software(),
-                settings.role(),
-                settings.cluster(),
-                endpoint.advertised(),
-                observed(remote),
-                member ? endpoint.busMembers() : List.of(),
-                proof,
-                introduction(connection, false)))));
+        Frame.Welcome welcome = guest && !pass.trusted()
+                ? welcomeForStranger(remote)
+                : new Frame.Welcome(
+                        settings.software(),
+                        settings.role(),
+                        settings.cluster(),
+                        endpoint.advertised(),
+                        observed(remote),
+                        !guest
+                                        && pass.right().includes(Right.COORDINATE)
+                                        && hello.cluster().equals(settings.cluster())
+                                ? endpoint.busMembers()
+                                : List.of(),
+                        gate.answer(id, said, remote),
+                        introduction(connection, false));
+        stream.write(Buffer.buffer(FrameEncoder.toBytes(welcome)));
         peer.control(stream);
         endpoint.established(peer);
         return peer;
+    }
+
+    /** It names the guest's own address and the streams that a guest may open, and nothing of this machine or its swarm. */
+    private Frame.Welcome welcomeForStranger(Endpoint remote) {
+        Set<StreamKind> kinds = endpoint.takenKinds().stream()
+                .filter(kind -> Right.toOpen(kind) == Right.GUEST)
+                .collect(Collectors.toSet());
+        return new Frame.Welcome(
+                "",
+                settings.role(),
+                "",
+                List.of(),
+                observed(remote),
+                List.of(),
+                Hash256.ZERO,
+                new Introduction(Feature.of(kinds), Introduction.NONE.membership()));
     }
 
     private Introduction introduction(QuicConnection connection, boolean guest) {
@@ -282,12 +310,13 @@ final class Greeting {
         return new Endpoint(address.hostAddress() == null ? address.host() : address.hostAddress(), address.port());
     }
 
-    private @Nullable QuicPeer refuse(QuicConnection connection, QuicStream stream, ErrorCode code, String message) {
-        LOG.warn("refused {}: {}", connection.remoteAddress(), message);
-        stream.write(Buffer.buffer(FrameEncoder.toBytes(new Frame.Refused(code, message))));
+    private void refuse(QuicConnection connection, QuicStream stream, ErrorCode code, String message) {
+        endpoint.strangerLog().refused(observed(remote(connection)), StrangerLog.Cause.of(code), message);
+        stream.handler(_ -> {});
+        stream.write(Buffer.buffer(
+                FrameEncoder.toBytes(new Frame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)))));
         stream.end();
-        vertx.setTimer(1000, _ -> connection.close());
-        return null;
+        endpoint.strangers().refused(connection, FAREWELL);
     }
 
     /** What stands behind an alias, as far as that is known and is not loopback. */

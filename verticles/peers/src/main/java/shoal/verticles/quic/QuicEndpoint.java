@@ -58,6 +58,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.peer.Admission;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -79,15 +80,15 @@ public final class QuicEndpoint implements Peers {
 
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
     private static final Patience PATIENCE =
-            new Patience(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60));
+            new Patience(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
 
     private static final long CONNECTION_WINDOW_BYTES = 64L << 20;
     private static final long STREAM_WINDOW_BYTES = 32L << 20;
     private static final int MAX_STREAMS = 4096;
-    /** That others have made, whether their hello is done or not. */
+    /** That others have made, and on which they have rights. {@link Strangers} bounds the rest. */
     private static final int MAX_TAKEN = 1024;
 
-    /** Any host that reaches the port can be a guest, so all guests together can claim no more than 64 MiB for frames. */
+    /** A frame gets its memory when it is announced, so the guests in the pool can claim no more than 8 MiB. */
     private static final int MAX_GUEST_STREAMS = 8;
 
     private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
@@ -111,11 +112,12 @@ public final class QuicEndpoint implements Peers {
     private final Gate gate;
     private final Greeting greeting;
     private final Routing routing;
+    private final StrangerLog strangerLog = new StrangerLog(System.nanoTime());
+    private final Strangers strangers;
     private @Nullable QuicServer server;
     private volatile List<Endpoint> told;
     private Endpoint bound;
     private volatile InstantSource wallClock = InstantSource.system();
-    private int taken;
     private long pings = -1;
     private long awakeAtMillis = System.currentTimeMillis();
 
@@ -125,8 +127,9 @@ public final class QuicEndpoint implements Peers {
      * @param idle without a packet for so long a connection is lost
      * @param ping between two pings, which see to it that there are packets as long as a connection is of use
      * @param unused a connection on which no stream is open is of use for so long
+     * @param guest a peer without rights may stay for so long after its hello
      */
-    record Patience(Duration idle, Duration ping, Duration unused) {}
+    record Patience(Duration idle, Duration ping, Duration unused, Duration guest) {}
 
     private record Acceptor(Context owner, Consumer<FrameStream> handler) {}
 
@@ -138,6 +141,7 @@ public final class QuicEndpoint implements Peers {
      * @param cluster name, empty for none
      * @param protocol the newest version to speak; older ones are offered behind it
      * @param admission judges memberships; null in a cluster without invitations
+     * @param local is proven to processes of this machine where there is no cluster secret
      */
     public record Settings(
             @Nullable Endpoint bind,
@@ -147,7 +151,20 @@ public final class QuicEndpoint implements Peers {
             @Nullable ClusterSecret secret,
             String software,
             String protocol,
-            @Nullable Admission admission) {
+            @Nullable Admission admission,
+            LocalSecret local) {
+        public Settings(
+                @Nullable Endpoint bind,
+                List<Endpoint> advertised,
+                Role role,
+                String cluster,
+                @Nullable ClusterSecret secret,
+                String software,
+                String protocol,
+                @Nullable Admission admission) {
+            this(bind, advertised, role, cluster, secret, software, protocol, admission, LocalSecret.ofUser());
+        }
+
         public Settings(
                 @Nullable Endpoint bind,
                 List<Endpoint> advertised,
@@ -170,6 +187,7 @@ public final class QuicEndpoint implements Peers {
         this.gate = new Gate(identity.nodeId(), settings);
         this.greeting = new Greeting(this, settings, gate);
         this.routing = new Routing(this, loop, settings, greeting);
+        this.strangers = new Strangers(routing.underlay(), strangerLog);
         this.told = settings.advertised();
         this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
     }
@@ -189,7 +207,9 @@ public final class QuicEndpoint implements Peers {
         }
         var endpoint = new QuicEndpoint(vertx, identity, settings, patience, maxTaken);
         Promise<QuicEndpoint> opened = endpoint.vertx.promise();
-        endpoint.loop.runOnContext(_ -> endpoint.start()
+        endpoint.loop.runOnContext(_ -> endpoint.gate
+                .prepare(endpoint.loop)
+                .compose(_ -> endpoint.start())
                 .onSuccess(_ -> endpoint.pings =
                         endpoint.vertx.setPeriodic(patience.ping().toMillis(), _ -> endpoint.ping()))
                 .map(endpoint)
@@ -201,6 +221,7 @@ public final class QuicEndpoint implements Peers {
     private void ping() {
         noticeSleep();
         pingNow();
+        strangerLog.summarise(System.nanoTime());
     }
 
     /** A plain connection follows a new address of this side only after a packet has come from there. */
@@ -266,10 +287,10 @@ public final class QuicEndpoint implements Peers {
                         .setClientAuth(ClientAuth.REQUIRED)
                         .setApplicationLayerProtocols(protocols),
                 client,
-                routing.underlay());
+                routing.underlay(),
+                strangers,
+                this::accept);
         server = created;
-        created.connectHandler(this::accept);
-        created.exceptionHandler(failure -> LOG.debug("a handshake failed: {}", failure.toString()));
         return created.listen(bind.port(), bind.host())
                 .recover(failure -> Future.failedFuture(new IllegalStateException(unusable(bind, failure), failure)))
                 .map(address -> {
@@ -384,6 +405,14 @@ public final class QuicEndpoint implements Peers {
         return routing;
     }
 
+    Strangers strangers() {
+        return strangers;
+    }
+
+    StrangerLog strangerLog() {
+        return strangerLog;
+    }
+
     List<Endpoint> busMembers() {
         return busMembers.get();
     }
@@ -478,7 +507,7 @@ public final class QuicEndpoint implements Peers {
                         peer.admit(gate.judge(peer.id(), peer.said(), Greeting.remote(peer.connection()), false));
                     }
                 } catch (PeerRefusedException refused) {
-                    peer.admit(new Gate.Pass(Right.GUEST, false));
+                    peer.admit(Gate.GUEST);
                     closed(peer);
                 }
             }
@@ -541,51 +570,67 @@ public final class QuicEndpoint implements Peers {
     private void accept(QuicConnection connection) {
         NodeId id = Greeting.peerId(connection);
         Link link = routing.linkOf(connection);
-        if (id == null || taken >= maxTaken || link != null && !link.claim()) {
+        if (id == null || link != null && !link.claim()) {
             connection.close();
             return;
         }
-        taken++;
-        long timer = vertx.setTimer(Greeting.HELLO_TIMEOUT.toMillis(), _ -> connection.close());
         var holder = new QuicPeer[1];
-        connection.streamHandler(stream -> {
-            stream.pause();
-            openedByPeer(connection, id, stream, holder, timer);
-        });
+        connection.streamHandler(stream -> openedByPeer(connection, id, stream, holder));
         connection.closeHandler(_ -> {
-            taken--;
             if (link != null) {
                 routing.later(link::close);
             }
-            vertx.cancelTimer(timer);
             if (holder[0] != null) {
                 lost(holder[0]);
             }
         });
     }
 
+    /** The gate has let a peer in that dialled. @throws PeerRefusedException if too many have rights already */
+    void makeRoom(QuicConnection connection, Right right) {
+        if (right == Right.GUEST) {
+            strangers.welcomed(connection, patience.guest());
+            return;
+        }
+        long taken = connections.stream()
+                .filter(peer -> !peer.isOutgoing() && peer.right() != Right.GUEST)
+                .count();
+        if (taken >= maxTaken) {
+            throw new PeerRefusedException(
+                    ErrorCode.BUSY, "this " + settings.role().text() + " has too many connections. Try again later.");
+        }
+        strangers.admitted(connection);
+    }
+
     /** Reads the stream's kind, one byte for all kinds there are, and hands the rest on. */
-    private void openedByPeer(
-            QuicConnection connection, NodeId id, QuicStream stream, @Nullable QuicPeer[] holder, long timer) {
+    private void openedByPeer(QuicConnection connection, NodeId id, QuicStream stream, @Nullable QuicPeer[] holder) {
+        stream.pause();
         // A peer may withdraw a stream before its first byte is read, which is no error here.
         stream.exceptionHandler(failure -> LOG.debug("a new stream of {}: {}", id.toShortHex(), failure.toString()));
+        if (!strangers.mayOpen(connection)) {
+            return;
+        }
         stream.handler(first -> {
+            if (first.length() == 0) {
+                return;
+            }
+            stream.handler(_ -> {}); // What follows on a stream that is turned down is no kind.
+            QuicPeer peer = holder[0];
+            Buffer rest = first.slice(1, first.length());
+            if (peer == null) {
+                if (first.getByte(0) == StreamKind.CONTROL.number() && stream.id() == 0) {
+                    greeting.readHello(connection, id, stream, rest, holder);
+                } else {
+                    stream.reset(0);
+                }
+                return;
+            }
             StreamKind kind;
             try {
                 kind = StreamKind.ofNumber(first.getByte(0) & 0xff);
             } catch (MalformedException unknown) {
-                LOG.warn("{} opened a stream: {}", id.toShortHex(), unknown.getMessage());
+                peer.blame("opened a stream: " + unknown.getMessage());
                 stream.reset(0);
-                return;
-            }
-            Buffer rest = first.slice(1, first.length());
-            QuicPeer peer = holder[0];
-            if (peer == null) {
-                if (kind == StreamKind.CONTROL && stream.id() == 0) {
-                    greeting.readHello(connection, id, stream, rest, holder, timer);
-                } else {
-                    stream.reset(0);
-                }
                 return;
             }
             handOver(peer, kind, stream, rest);
@@ -633,10 +678,8 @@ public final class QuicEndpoint implements Peers {
             link.established(peer);
         }
         if (peer.isOutgoing()) {
-            peer.connection().streamHandler(stream -> {
-                stream.pause();
-                openedByPeer(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}, -1);
-            });
+            peer.connection()
+                    .streamHandler(stream -> openedByPeer(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
             peer.connection().closeHandler(_ -> lost(peer));
         }
         if (peer.isGuest()) {

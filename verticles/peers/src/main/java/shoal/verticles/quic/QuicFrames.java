@@ -270,7 +270,7 @@ final class QuicFrames implements FrameStream {
     }
 
     private void malformed(MalformedException malformed) {
-        LOG.warn("{} sent what is no frame on a stream of kind {}: {}", peer, kind, malformed.getMessage());
+        peer.blame("sent what is no frame on a stream of kind " + kind + ": " + malformed.getMessage());
         refuse(ErrorCode.MALFORMED, malformed.getMessage() == null ? "" : malformed.getMessage());
         reset();
     }

@@ -12,6 +12,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -33,6 +35,8 @@ import shoal.verticles.peer.Way;
 
 /** A QUIC connection whose hello is done. */
 final class QuicPeer implements PeerConnection {
+    private static final Logger LOG = LoggerFactory.getLogger(QuicPeer.class);
+
     private final QuicEndpoint endpoint;
     private final QuicConnection connection;
     private final NodeId id;
@@ -94,6 +98,20 @@ final class QuicPeer implements PeerConnection {
     @Override
     public boolean isTrusted() {
         return pass.trusted();
+    }
+
+    @Override
+    public boolean isLocal() {
+        return pass.local();
+    }
+
+    /** Logs that the peer has broken the protocol. */
+    void blame(String what) {
+        if (isTrusted()) {
+            LOG.warn("{} {}", this, what);
+        } else {
+            endpoint.strangerLog().refused(remote(), StrangerLog.Cause.MALFORMED, what);
+        }
     }
 
     Said said() {

@@ -102,7 +102,15 @@ final class RelayServer implements RelayAccess {
         Hash256 key = Seal.newKey();
         var entry = new Entry(id, Mark.of(id, salt), key, budget.accountOf(id, MachineDriver.nowNanos()));
         tickets.put(entry.ticket, entry);
+        var peer = (QuicPeer) stream.peer();
+        boolean isStranger = peer.right() == Right.GUEST;
+        if (isStranger) {
+            routing.strangers().relayed(peer.connection());
+        }
         stream.onClose(() -> {
+            if (isStranger && peer.isOpen()) {
+                peer.close(); // Only the registration has bounded this connection.
+            }
             tickets.remove(entry.ticket);
             marks.computeIfPresent(entry.mark, (_, same) -> same.remove(entry) && same.isEmpty() ? null : same);
         });

@@ -270,6 +270,10 @@ final class Routing {
         return salt;
     }
 
+    Strangers strangers() {
+        return endpoint.strangers();
+    }
+
     Underlay underlay() {
         return underlay;
     }

@@ -21,6 +21,7 @@ final class Sorter extends ChannelInboundHandlerAdapter {
 
     private final long tag;
     private final ChannelHandler accepting;
+    private final Strangers strangers;
 
     /** The ids of accepted connections. */
     record Ids(long tag) implements QuicConnectionIdGenerator {
@@ -48,7 +49,8 @@ final class Sorter extends ChannelInboundHandlerAdapter {
     }
 
     /** @param accepting stands behind this handler, and the dialling codec behind that */
-    Sorter(Ids ids, ChannelHandler accepting) {
+    Sorter(Ids ids, ChannelHandler accepting, Strangers strangers) {
+        this.strangers = strangers;
         this.tag = ids.tag();
         this.accepting = accepting;
     }
@@ -61,6 +63,9 @@ final class Sorter extends ChannelInboundHandlerAdapter {
                 && (bytes.getByte(at) < 0
                         ? bytes.getByte(at + LONG_HEADER_ID_LENGTH_AT) == DIALLED_ID_BYTES
                         : bytes.getLong(at + 1) != tag);
+        if (!dialled) {
+            strangers.receiving(bytes.readableBytes());
+        }
         (dialled ? context.pipeline().context(accepting) : context).fireChannelRead(message);
     }
 

@@ -2,7 +2,6 @@ package shoal.verticles.quic;
 
 import static io.netty.handler.codec.quic.QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR;
 
-import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelHandler;
@@ -12,11 +11,12 @@ import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.handler.codec.quic.FlushStrategy;
-import io.netty.handler.codec.quic.InsecureQuicTokenHandler;
+import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicCodecBuilder;
 import io.netty.handler.codec.quic.QuicServerCodecBuilder;
-import io.netty.handler.codec.quic.QuicTokenHandler;
+import io.vertx.core.Completable;
 import io.vertx.core.Future;
+import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
@@ -26,12 +26,16 @@ import io.vertx.core.net.QuicClientConfig;
 import io.vertx.core.net.QuicConnection;
 import io.vertx.core.net.QuicServerConfig;
 import io.vertx.core.net.ServerSSLOptions;
+import io.vertx.core.net.impl.ConnectionBase;
 import io.vertx.core.net.impl.ServerID;
 import io.vertx.core.net.impl.quic.QuicClientImpl;
+import io.vertx.core.net.impl.quic.QuicConnectionHandler;
 import io.vertx.core.net.impl.quic.QuicServerImpl;
 import io.vertx.core.spi.metrics.TransportMetrics;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * What Vert.x does not let its users set: the size of datagrams, how many go together, when they are flushed, and the socket's buffers. The size of
@@ -62,6 +66,8 @@ final class UdpTuning {
      */
     private static final WriteBufferWaterMark WAITING_BYTES =
             new WriteBufferWaterMark(2 * FLUSH_BYTES, 4 * FLUSH_BYTES);
+
+    private static final Logger LOG = LoggerFactory.getLogger(UdpTuning.class);
 
     private UdpTuning() {}
 
@@ -107,29 +113,11 @@ final class UdpTuning {
         }
     }
 
-    /** A Retry proves the dialler's address and costs a round trip. A relay or TCP has proven that already. */
-    private record Retries(Underlay underlay) implements QuicTokenHandler {
-        @Override
-        public boolean writeToken(ByteBuf out, ByteBuf id, InetSocketAddress address) {
-            Underlay.Carrier carrier = underlay.carrier(address);
-            return (carrier == null || carrier instanceof Link link && link.origin() != null)
-                    && InsecureQuicTokenHandler.INSTANCE.writeToken(out, id, address);
-        }
-
-        @Override
-        public int validateToken(ByteBuf token, InetSocketAddress address) {
-            return InsecureQuicTokenHandler.INSTANCE.validateToken(token, address);
-        }
-
-        @Override
-        public TokenValidationResult validateToken(ByteBuf token, InetSocketAddress address, ByteBuf id) {
-            return InsecureQuicTokenHandler.INSTANCE.validateToken(token, address, id);
-        }
-
-        @Override
-        public int maxTokenLength() {
-            return InsecureQuicTokenHandler.INSTANCE.maxTokenLength();
-        }
+    /** Without a handler Vert.x logs each failure as an error, and any peer can cause one. */
+    private static void logFailures(QuicConnection connection) {
+        ((ConnectionBase) connection)
+                .exceptionHandler(failure ->
+                        LOG.debug("the connection with {}: {}", connection.remoteAddress(), failure.toString()));
     }
 
     /** Takes connections, and lends its socket to a {@link Client}. */
@@ -139,14 +127,67 @@ final class UdpTuning {
         private final Sorter.Ids ids = new Sorter.Ids(Seal.RANDOM.nextLong());
         private final Client client;
         private final Underlay underlay;
+        private final QuicServerConfig config;
+        private final Strangers strangers;
+        private final Handler<QuicConnection> accept;
 
-        Server(Vertx vertx, QuicServerConfig config, ServerSSLOptions ssl, Client client, Underlay underlay) {
+        Server(
+                Vertx vertx,
+                QuicServerConfig config,
+                ServerSSLOptions ssl,
+                Client client,
+                Underlay underlay,
+                Strangers strangers,
+                Handler<QuicConnection> accept) {
             super((VertxInternal) vertx, config, null, ssl);
             this.client = client;
             this.underlay = underlay;
             payloadBytes = client.payloadBytes;
             sending = client.sending;
-            tokenHandler(new Retries(underlay));
+            this.config = config;
+            this.strangers = strangers;
+            this.accept = accept;
+            tokenHandler(new RetryTokens(this::isProven, System::nanoTime));
+        }
+
+        /** A relay or TCP has proven the way back already. */
+        private boolean isProven(InetSocketAddress address) {
+            Underlay.Carrier carrier = underlay.carrier(address);
+            return carrier != null && !(carrier instanceof Link link && link.origin() != null);
+        }
+
+        /** In place of Vert.x's own, which tells of a connection only when its handshake is done. */
+        private ChannelHandler arrivals(ContextInternal context, TransportMetrics<?> metrics) {
+            Completable<QuicConnection> shaken = (connection, failure) -> {
+                if (failure == null) {
+                    logFailures(connection);
+                    context.dispatch(connection, accept);
+                } else {
+                    LOG.debug("a handshake failed: {}", failure.toString());
+                }
+            };
+            return new ChannelInitializer<QuicChannel>() {
+                @Override
+                protected void initChannel(QuicChannel channel) {
+                    connectionGroup.add(channel);
+                    channel.pipeline()
+                            .addLast(
+                                    "handler",
+                                    new QuicConnectionHandler(
+                                            context,
+                                            metrics,
+                                            config.getIdleTimeout(),
+                                            config.getReadIdleTimeout(),
+                                            config.getWriteIdleTimeout(),
+                                            null,
+                                            config.getMaxStreamBidiRequests(),
+                                            config.getMaxStreamUniRequests(),
+                                            vertx.transport().convert(channel.remoteSocketAddress()),
+                                            true,
+                                            shaken));
+                    strangers.arrived(channel);
+                }
+            };
         }
 
         @Override
@@ -161,6 +202,7 @@ final class UdpTuning {
             return super.codecBuilder(context, metrics).map(builder -> {
                 tune(builder, payloadBytes);
                 ((QuicServerCodecBuilder) builder)
+                        .handler(arrivals(context, metrics))
                         .connectionIdAddressGenerator(ids)
                         .option(SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, sending);
                 return builder;
@@ -173,8 +215,8 @@ final class UdpTuning {
             // The dialling codec comes last, since a connect travels from the tail.
             Future<ChannelHandler> dialling = client.codec(context, id, metrics);
             return super.channelHandler(context, id, metrics)
-                    .compose(accepting -> dialling.map(
-                            codec -> tuned(sending, underlay, new Sorter(ids, accepting), accepting, codec)));
+                    .compose(accepting -> dialling.map(codec ->
+                            tuned(sending, underlay, new Sorter(ids, accepting, strangers), accepting, codec)));
         }
     }
 
@@ -224,6 +266,7 @@ final class UdpTuning {
 
         /** To be told of each connection that was made: its codec takes no options of channels to come. */
         void made(QuicConnection connection) {
+            logFailures(connection);
             ((QuicConnectionInternal) connection)
                     .channelHandlerContext()
                     .channel()

@@ -235,7 +235,8 @@ class QuicEndpointTest {
     /** Pings go as long as a stream is open, though nobody says a word on it; when nothing answers them, the peer is lost. */
     @Test
     void aSilentPeerIsKeptAndADeadOneIsNoticed() throws Exception {
-        var patience = new QuicEndpoint.Patience(Duration.ofMillis(1500), Duration.ofMillis(150), Duration.ofMillis(1));
+        var patience = new QuicEndpoint.Patience(
+                Duration.ofMillis(1500), Duration.ofMillis(150), Duration.ofMillis(1), Duration.ofSeconds(30));
         QuicEndpoint server = open(patience);
         server.onStream(StreamKind.STAGE, stream -> stream.onFrame(_ -> {}));
         try (UdpPath path = new UdpPath(server.bound(), UdpPath.Conditions.of(0, 0), 1)) {
@@ -276,7 +277,8 @@ class QuicEndpointTest {
 
     @Test
     void onePeerCannotHaveMoreConnectionsThanAllTogether() {
-        var patience = new QuicEndpoint.Patience(Duration.ofSeconds(60), Duration.ofSeconds(2), Duration.ofSeconds(60));
+        var patience = new QuicEndpoint.Patience(
+                Duration.ofSeconds(60), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
         QuicEndpoint server = open(Identity.create(), patience, 2);
         Identity same = Identity.create();
         assertTrue(await(open(same, patience, 2).connect(server.bound())).isOpen());

@@ -5,8 +5,6 @@ import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.net.NetServerOptions;
 import io.vertx.core.net.NetSocket;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -183,7 +181,7 @@ public final class GuardVerticle extends VerticleBase {
             stream.refuse(ErrorCode.UNSUPPORTED, "a " + role.text() + " computes nothing; only a node can rest.");
             return;
         }
-        if (!peer.id().equals(endpoint.nodeId()) && !isThisMachine(peer)) {
+        if (!peer.id().equals(endpoint.nodeId()) && !peer.isLocal()) {
             stream.refuse(
                     ErrorCode.NOT_ALLOWED,
                     "only this machine's owner may: ask from the machine itself, or with its key (--store DIR).");
@@ -205,13 +203,5 @@ public final class GuardVerticle extends VerticleBase {
         }
         handed.onComplete(done ->
                 stream.send(new Frame.Rested(availability, done.result())).onComplete(_ -> stream.end()));
-    }
-
-    private static boolean isThisMachine(PeerConnection peer) {
-        try {
-            return InetAddress.getByName(peer.remote().host()).isLoopbackAddress();
-        } catch (UnknownHostException unknown) {
-            return false;
-        }
     }
 }
