@@ -150,7 +150,9 @@ final class Bootstrap {
                 settings.cluster(),
                 settings.secret(),
                 settings.software(),
-                settings.protocol());
+                settings.protocol(),
+                null,
+                settings.local());
     }
 
     private static <T> T await(Future<T> future) {

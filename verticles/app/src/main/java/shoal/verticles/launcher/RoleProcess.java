@@ -26,6 +26,7 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -42,6 +43,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.dht.SavedTable;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.inferencestage.StageHost;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
@@ -283,10 +285,26 @@ public final class RoleProcess {
                         Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
                         identity,
                         settings(identity, secret, List.of()));
+        Path secretFile = profile.cluster().secretFile() == null
+                ? null
+                : Path.of(profile.cluster().secretFile());
+        if (secret == null
+                && book == null
+                && welcome != null
+                && !welcome.secretProof().equals(Hash256.ZERO)) {
+            // A swarm with invitations has admitted this role by the local secret. It must not be a way in for others.
+            secret = LocalSecret.ofUser().find();
+            secretFile = LocalSecret.ofUser().file();
+        }
         Running now = connect(identity, secret, addresses, welcome);
         QuicEndpoint quic = now.peers();
         CommandBus bus = now.bus();
-        new RunningNote(ProcessHandle.current().pid(), role.text(), here(quic.bound()), secretPath()).write(directory);
+        new RunningNote(
+                        ProcessHandle.current().pid(),
+                        role.text(),
+                        here(quic.bound()),
+                        secretFile == null ? null : secretFile.toAbsolutePath().toString())
+                .write(directory);
         Events told = new Events(System.out);
         if (events) {
             told.listenTo(bus);
@@ -409,7 +427,8 @@ public final class RoleProcess {
                         profile.cluster().port(),
                         profile.cluster().busPort(),
                         welcome == null ? List.of() : welcome.busMembers(),
-                        secret,
+                        // The bus carries commands, and loopback is open to every account and every forwarder.
+                        secret == null && book != null ? LocalSecret.ofUser().findOrMake() : secret,
                         OwnAddresses.text(own.told()))));
     }
 
@@ -420,11 +439,6 @@ public final class RoleProcess {
             case "::" -> new Endpoint("::1", bound.port());
             default -> bound;
         };
-    }
-
-    private @Nullable String secretPath() {
-        String file = profile.cluster().secretFile();
-        return file == null ? null : Path.of(file).toAbsolutePath().toString();
     }
 
     private QuicEndpoint.Settings settings(
