@@ -5,14 +5,21 @@ import com.hazelcast.cluster.MembershipListener;
 import com.hazelcast.config.Config;
 import com.hazelcast.config.MapConfig;
 import com.hazelcast.config.MultiMapConfig;
+import com.hazelcast.config.ServerSocketEndpointConfig;
 import com.hazelcast.core.HazelcastInstance;
+import com.hazelcast.core.HazelcastInstanceNotActiveException;
 import com.hazelcast.instance.impl.DefaultNodeContext;
 import com.hazelcast.instance.impl.DefaultNodeExtension;
 import com.hazelcast.instance.impl.HazelcastInstanceFactory;
+import com.hazelcast.instance.impl.HazelcastManagedContext;
 import com.hazelcast.instance.impl.Node;
 import com.hazelcast.instance.impl.NodeExtension;
 import com.hazelcast.internal.cluster.impl.JoinMessage;
 import com.hazelcast.internal.cluster.impl.JoinRequest;
+import com.hazelcast.internal.serialization.InternalSerializationService;
+import com.hazelcast.internal.serialization.impl.CodebaseClusterVersionAware;
+import com.hazelcast.internal.serialization.impl.DefaultSerializationServiceBuilder;
+import com.hazelcast.partition.strategy.DefaultPartitioningStrategy;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -67,7 +74,7 @@ public final class Cluster {
      * @param port first TCP port to try for Hazelcast
      * @param busPort TCP port of the event bus, 0 for any free one
      * @param members where the cluster already is; empty to found it
-     * @param secret checked when a member joins, and source of the bus's TLS; null on loopback
+     * @param secret checked when a member joins, and source of the bus's TLS; null for a cluster without invitations on loopback
      * @param publicHost where others reach both ports: the host, or a router that forwards them
      */
     public record Settings(
@@ -154,7 +161,10 @@ public final class Cluster {
                     .setAttribute(TOKEN, settings.secret().readings().getLast().joinToken(settings.name()))
                     .setAttribute(TEXT_TOKEN, settings.secret().joinToken(settings.name()));
         }
-        var network = config.getNetworkConfig();
+        config.getSerializationConfig().setJavaSerializationFilterConfig(ListedClasses.javaFilter());
+        // A port for members alone. The usual one also takes clients, who need only the cluster's name.
+        var network = new ServerSocketEndpointConfig();
+        config.getAdvancedNetworkConfig().setEnabled(true).setMemberEndpointConfig(network);
         // SO_REUSEADDR stays at Hazelcast's default, so that a restarted member gets its old port.
         network.setPort(settings.port()).setPortAutoIncrement(true).setPortCount(200);
         if (!settings.publicHost().equals(settings.host())) {
@@ -163,7 +173,7 @@ public final class Cluster {
             config.setProperty("hazelcast.socket.client.bind.any", "true");
         }
         network.getInterfaces().setEnabled(true).addInterface(settings.host());
-        var join = network.getJoin();
+        var join = config.getAdvancedNetworkConfig().getJoin();
         join.getAutoDetectionConfig().setEnabled(false);
         join.getMulticastConfig().setEnabled(false);
         join.getTcpIpConfig()
@@ -247,7 +257,10 @@ public final class Cluster {
         return vertx.close().onComplete(_ -> hazelcast.getLifecycleService().terminate());
     }
 
-    /** Checks the token of a joining member. Hazelcast's internal API; its open-source edition has no other place for this. */
+    /**
+     * Checks the token of a joining member, and the classes that are deserialised. Hazelcast's internal API; its open-source edition has
+     * no other place for this.
+     */
     private static final class Gate extends DefaultNodeContext {
         private final Settings settings;
 
@@ -258,6 +271,22 @@ public final class Cluster {
         @Override
         public NodeExtension createNodeExtension(Node node) {
             return new DefaultNodeExtension(node) {
+                /** As Hazelcast's own but for the loader. That of the configuration would become its threads' too. */
+                @Override
+                public InternalSerializationService createSerializationService() {
+                    return new DefaultSerializationServiceBuilder()
+                            .setClassLoader(new ListedClasses())
+                            .setConfig(node.getConfig().getSerializationConfig())
+                            .setManagedContext(new HazelcastManagedContext(node.hazelcastInstance, null))
+                            .setPartitioningStrategy(new DefaultPartitioningStrategy())
+                            .setHazelcastInstance(node.hazelcastInstance)
+                            .setSchemaService(node.getSchemaService())
+                            .setNotActiveExceptionSupplier(HazelcastInstanceNotActiveException::new)
+                            .setVersionedSerializationEnabled(true)
+                            .setClusterVersionAware(new CodebaseClusterVersionAware())
+                            .build();
+                }
+
                 @Override
                 public void validateJoinRequest(JoinMessage message) {
                     super.validateJoinRequest(message);
