@@ -7,6 +7,9 @@ model:
 cluster: {existingSecret: own-cluster}
 api: {existingSecret: own-api}
 service: {type: LoadBalancer, port: 80, annotations: {example.org/internal: "true"}}
+networkPolicy:
+  apiFrom: [{namespaceSelector: {matchLabels: {team: ml}}}]
+  peersFrom: [{ipBlock: {cidr: 10.1.0.0/16}}]
 profile: {log: {level: debug}}
 rendezvous: {persistence: {storageClass: fast}}
 coordinator:

@@ -43,6 +43,7 @@ refuses "no volume is mounted" model.source=/models/a.gguf
 refuses "never be ready" model.source=a,node.replicas=1
 refuses "Raise model.shards" model.source=a,model.shards=1
 refuses "replica" model.source=a,node.replica=4
+refuses "apiFrom" model.source=a,networkPolicy.apiFrom=everybody
 refuses "endpoint" model.source=a,tracing.endpoint=collector:4317
 
 if [ "${1:-}" = --run ]; then

@@ -9,6 +9,7 @@ import kubernetes_validate
 import yaml
 
 KUBERNETES = "1.37"
+RELEASE_LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/instance")
 PROFILE = json.loads((Path(__file__).parent.parent / "schema.json").read_text())
 
 
@@ -33,6 +34,28 @@ def check_pods(stateful_set):
             assert volumes.count(mount["name"]) == 1, f"{name} needs exactly one volume {mount['name']}"
 
 
+def check_policies(stateful_set, manifests):
+    """Checks that a pod takes its own release on every port, and everybody on no port but those of the API and the probes."""
+    name = stateful_set["metadata"]["name"]
+    template = stateful_set["spec"]["template"]
+    rules = [
+        rule
+        for each in manifests
+        if each["kind"] == "NetworkPolicy"
+        and each["spec"]["podSelector"]["matchLabels"].items() <= template["metadata"]["labels"].items()
+        for rule in each["spec"]["ingress"]
+    ]
+    release = {key: template["metadata"]["labels"][key] for key in RELEASE_LABELS}
+    own = {"podSelector": {"matchLabels": release}}
+    assert any("ports" not in rule and own in rule.get("from", []) for rule in rules), (
+        f"no policy admits {name}'s peers"
+    )
+    assert all(rule.get("from") or rule.get("ports") for rule in rules), f"{name} is open to everybody"
+    served = {port["name"] for port in template["spec"]["containers"][0]["ports"]} - {"quic"}
+    opened = {port["port"] for rule in rules for port in rule.get("ports", [])}
+    assert opened == served, f"{name} serves {served}, and its policies open {opened}"
+
+
 def main():
     manifests = [each for each in yaml.safe_load_all(sys.stdin) if each]
     assert manifests, "nothing was rendered"
@@ -44,6 +67,7 @@ def main():
             check_profiles(manifest)
         elif manifest["kind"] == "StatefulSet":
             check_pods(manifest)
+            check_policies(manifest, manifests)
     print(f"the chart renders {len(manifests)} valid manifests")
 
 

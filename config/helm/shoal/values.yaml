@@ -92,6 +92,14 @@ node:
 podDisruptionBudget:
   enabled: true
 
+# Only the API and the probes can be reached from outside the release. It needs a network plugin that enforces policies.
+networkPolicy:
+  enabled: true
+  # Who may reach the API, as peers of a NetworkPolicy, such as [{namespaceSelector: {}}]. Empty for everybody.
+  apiFrom: []
+  # Who else may reach every port, such as [{ipBlock: {cidr: 10.1.0.0/16}}] for nodes outside the cluster.
+  peersFrom: []
+
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
