@@ -55,7 +55,7 @@ final class UdpSockets {
         }
     }
 
-    private static String target(Path link) {
+    static String target(Path link) {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException closedMeanwhile) {
