@@ -35,6 +35,7 @@ import org.w3c.dom.Node;
 import org.w3c.dom.NodeList;
 import org.xml.sax.SAXException;
 import org.xml.sax.helpers.DefaultHandler;
+import shoal.verticles.lan.MappingProtocol.Grant;
 
 /**
  * UPnP's Internet Gateway Device, versions 1 and 2: finds the router's description by SSDP, and calls its WAN connection by SOAP.
@@ -54,7 +55,7 @@ final class Igd implements MappingProtocol {
     private final int port;
     private @Nullable Service mapping;
 
-    private record Service(String type, URI control) {}
+    record Service(String type, URI control) {}
 
     private static final class Fault extends IOException {
         final int code;
@@ -124,13 +125,13 @@ final class Igd implements MappingProtocol {
     }
 
     /** Empty unless the answer is a gateway's: some routers also answer for their media server. */
-    private static String location(ByteBuffer answer) {
+    static String location(ByteBuffer answer) {
         String text = StandardCharsets.ISO_8859_1.decode(answer.duplicate()).toString();
         Matcher location = LOCATION.matcher(text);
         return text.contains("InternetGatewayDevice") && location.find() ? location.group(1) : "";
     }
 
-    private URI atRouter(@Nullable URI base, String reference) throws IOException {
+    URI atRouter(@Nullable URI base, String reference) throws IOException {
         try {
             URI url = base == null ? new URI(reference) : base.resolve(new URI(reference));
             if ("http".equalsIgnoreCase(url.getScheme())
@@ -150,7 +151,11 @@ final class Igd implements MappingProtocol {
         if (answer.statusCode() != 200) {
             throw new IOException("HTTP status " + answer.statusCode());
         }
-        Element root = parse(answer.body());
+        return services(location, answer.body());
+    }
+
+    List<Service> services(URI location, byte[] description) throws IOException {
+        Element root = parse(description);
         URI base = atRouter(location, text(root, "URLBase").isEmpty() ? location.toString() : text(root, "URLBase"));
         var services = new ArrayList<Service>();
         NodeList all = root.getElementsByTagNameNS("*", "service");
