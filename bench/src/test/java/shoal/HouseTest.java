@@ -299,7 +299,9 @@ class HouseTest {
         may("verticles.torrent", "verticles.torrent.announce", "verticles.torrent.mainline");
         may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp", "verticles.torrent.mse");
         may("verticles.wake", "verticles.lan", "codec.wake");
-        may("verticles.torrent.udp", "codec.base");
+        may("verticles.torrent.udp", "verticles.torrent.spi", "codec.base");
+        may("verticles.torrent.webrtc", "verticles.torrent.tcp");
+        may("verticles.tracker", "verticles.torrent.tcp");
         may("verticles.torrent.mse", "verticles.torrent.spi", "codec.base");
         may("verticles.torrent.utp", "verticles.torrent.spi", "verticles.torrent.udp", "verticles.driver");
         may("verticles.torrent.utp", "codec.base", "codec.utp");
