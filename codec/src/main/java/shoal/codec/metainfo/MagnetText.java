@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash160;
@@ -95,7 +94,7 @@ final class MagnetText {
             int first = Integer.parseInt(range.group(1));
             indexes.set(first, 1 + Math.max(first, range.group(2) == null ? first : Integer.parseInt(range.group(2))));
         });
-        return indexes.stream().boxed().collect(Collectors.toSet());
+        return new FileIndexes(indexes);
     }
 
     static String write(TorrentLink link) {
@@ -119,8 +118,7 @@ final class MagnetText {
             text.add("x.file=" + LinkText.encode(link.choice()));
         }
         if (!link.selected().isEmpty()) {
-            text.add(
-                    link.selected().stream().sorted().map(String::valueOf).collect(Collectors.joining(",", "so=", "")));
+            text.add("so=" + FileIndexes.text(link.selected()));
         }
         link.trackers().forEach(tracker -> text.add("tr=" + LinkText.encode(tracker.toString())));
         link.webSeeds().forEach(seed -> text.add("ws=" + LinkText.encode(seed.toString())));

@@ -50,7 +50,7 @@ public record TorrentLink(
         if (v1Hash == null && v2Hash == null) {
             throw new IllegalArgumentException("a link names no torrent");
         }
-        selected = Set.copyOf(selected);
+        selected = FileIndexes.copyOf(selected);
         trackers = trackers.stream().distinct().limit(MAX_TRACKERS).toList();
         peers = peers.stream().distinct().limit(MagnetLink.MAX_PEERS).toList();
         webSeeds = webSeeds.stream().distinct().limit(MAX_WEB_SEEDS).toList();

@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.management.ThreadMXBean;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -122,5 +124,22 @@ class TorrentLinkTest {
             byte[] cut = Arrays.copyOf(torrent, size);
             assertThrows(MalformedException.class, () -> TorrentLink.parseTorrent(cut));
         }
+    }
+
+    @Test
+    void aRangeOfFilesCostsABitForEach() {
+        String link = "magnet:?xt=urn:btih:" + V1 + "&so=1,3-99999";
+        TorrentLink.parseMagnet(link).toMagnet();
+        var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+        TorrentLink parsed = TorrentLink.parseMagnet(link);
+        long bytes = threads.getCurrentThreadAllocatedBytes() - before;
+        assertTrue(bytes < 500_000, bytes + " bytes");
+        assertEquals(link, parsed.toMagnet());
+        assertEquals(
+                List.of(1, 3, 99_999),
+                Stream.of(-1, 0, 1, 2, 3, 99_999, 100_000)
+                        .filter(parsed.selected()::contains)
+                        .toList());
     }
 }
