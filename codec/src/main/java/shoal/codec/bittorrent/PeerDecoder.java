@@ -39,10 +39,11 @@ public final class PeerDecoder {
                 }
             }
             int size = sizeOfNext(begun.slice(0, begun.position()));
-            if (begun.capacity() < size) {
-                begun = ByteBuffer.allocate(size).put(begun.flip());
-            }
             int taken = Math.min(size - begun.position(), bytes.remaining());
+            if (begun.remaining() < taken) { // It grows with the bytes that come, not with the length that they claim.
+                begun = ByteBuffer.allocate(Math.min(size, 2 * (begun.position() + taken)))
+                        .put(begun.flip());
+            }
             begun.put(bytes.slice(bytes.position(), taken));
             bytes.position(bytes.position() + taken);
             ByteBuffer gathered = begun.slice(0, begun.position());

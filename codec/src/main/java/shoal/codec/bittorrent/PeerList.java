@@ -4,6 +4,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 
@@ -18,6 +19,9 @@ public final class PeerList {
     private static final int MAX_DOUBLINGS = 10;
     private static final int MAX_SHOWN = 8;
 
+    /** Else a peer could fill the list with one victim's ports, and have them all dialled. */
+    private static final int MAX_PORTS_OF_A_HOST = 16;
+
     private static final class Entry {
         boolean named;
         boolean busy;
@@ -28,16 +32,26 @@ public final class PeerList {
 
     private final Map<Endpoint, Entry> entries = new LinkedHashMap<>();
 
-    /** Adds an address. A full list first forgets the address that has failed most often, if one has. */
+    /** Adds an address. Where the list or the host's share of it is full, the address that has failed most often goes, if one has. */
     public void add(Endpoint address, boolean named) {
-        if (!entries.containsKey(address) && entries.size() >= MAX_ADDRESSES && !forgetWorst()) {
+        Predicate<Endpoint> sameHost = other -> other.host().equals(address.host());
+        if (!entries.containsKey(address)
+                && (!named
+                                && entries.keySet().stream().filter(sameHost).count() >= MAX_PORTS_OF_A_HOST
+                                && !forgetWorst(sameHost)
+                        || entries.size() >= MAX_ADDRESSES && !forgetWorst(_ -> true))) {
             return;
         }
         entries.computeIfAbsent(address, _ -> new Entry()).named |= named;
     }
 
-    private boolean forgetWorst() {
+    public boolean knows(Endpoint address) {
+        return entries.containsKey(address);
+    }
+
+    private boolean forgetWorst(Predicate<Endpoint> among) {
         return entries.entrySet().stream()
+                .filter(each -> among.test(each.getKey()))
                 .filter(each -> !each.getValue().busy && !each.getValue().named && each.getValue().failures > 0)
                 .max(Comparator.comparingInt(each -> each.getValue().failures))
                 .map(worst -> entries.remove(worst.getKey()))

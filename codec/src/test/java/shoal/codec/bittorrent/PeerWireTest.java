@@ -5,12 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.management.ThreadMXBean;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -150,11 +153,34 @@ class PeerWireTest {
     void aFullListKeepsNamedAddressesAndForgetsFailedOnes() {
         var list = new PeerList();
         IntStream.rangeClosed(1, PeerList.MAX_ADDRESSES + 1)
-                .forEach(port -> list.add(new Endpoint("10.0.0.1", port), port == 1));
+                .forEach(host -> list.add(new Endpoint("host" + host, 1), host == 1));
         List<Endpoint> all = list.take(5000, 0);
         assertEquals(PeerList.MAX_ADDRESSES, all.size());
         all.subList(0, 2).forEach(peer -> list.ended(peer, "", false, 0, 0));
         list.add(new Endpoint("10.0.0.2", 1), false);
         assertEquals(List.of(all.getFirst(), new Endpoint("10.0.0.2", 1)), list.take(5000, Long.MAX_VALUE));
+    }
+
+    @Test
+    void aLengthAloneTakesNoMemory() {
+        var decoder = new PeerDecoder();
+        Hash160 id = Hash160.sha1(new byte[0]);
+        decoder.feed(PeerEncoder.encode(List.of(PeerMessage.Handshake.of(false, id, id))), _ -> {});
+        Consumer<PeerMessage> none = _ -> {};
+        var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+        decoder.feed(ByteBuffer.allocate(5).putInt(0, PeerDecoder.MAX_MESSAGE_BYTES), none);
+        long bytes = threads.getCurrentThreadAllocatedBytes() - before;
+        assertTrue(bytes < 100_000, bytes + " bytes");
+    }
+
+    @Test
+    void oneHostsPortsDoNotFillTheListOfAddresses() {
+        var list = new PeerList();
+        for (int port = 1; port <= PeerList.MAX_ADDRESSES; port++) {
+            list.add(new Endpoint("192.0.2.1", port), port == PeerList.MAX_ADDRESSES);
+        }
+        list.add(new Endpoint("192.0.2.2", 1), false);
+        assertEquals(16 + 2, list.take(PeerList.MAX_ADDRESSES, 0).size());
     }
 }
