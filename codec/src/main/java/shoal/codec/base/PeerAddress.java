@@ -73,13 +73,22 @@ public record PeerAddress(String compact) {
         return isV6() ? compact.startsWith("\0".repeat(15) + "\1") : compact.charAt(0) == 127;
     }
 
-    /** Whether it is a loopback, private or link-local address. */
+    /** Whether it is a loopback, private or link-local address, or one that carriers and VPNs use inside (RFC 6598). */
     public boolean isLocal() {
         int first = word(0);
         return isLoopback()
                 || (isV6()
-                        ? first >> 9 == 0xfc00 >> 9 || first >> 6 == 0xfe80 >> 6
-                        : first >> 8 == 10 || first >> 4 == 0xac1 || first == 0xc0a8 || first == 0xa9fe);
+                        ? first >> 9 == 0xfc00 >> 9 || first >> 7 == 0xfe80 >> 7
+                        : first >> 8 == 10
+                                || first >> 4 == 0xac1
+                                || first == 0xc0a8
+                                || first == 0xa9fe
+                                || first >> 6 == 0x6440 >> 6);
+    }
+
+    /** Whether another address may be learned from this one, or told to it. The internet must not steer a machine into its own network. */
+    public boolean mayShare(PeerAddress other) {
+        return other.isUnicast() && (other.isLoopback() ? isLoopback() : isLocal() || !other.isLocal());
     }
 
     /** Whether one machine can listen there: it has a port, and is not an unspecified, multicast, reserved or IPv4-mapped address. */

@@ -129,14 +129,6 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         self.dueNanos = Long.MAX_VALUE;
     }
 
-    /**
-     * Whether an address may be learned from a node, or sent to it. The internet must not steer this machine into its
-     * own network.
-     */
-    static boolean mayPass(PeerAddress node, PeerAddress address) {
-        return address.isUnicast() && (address.isLoopback() ? node.isLoopback() : node.isLocal() || !address.isLocal());
-    }
-
     @Override
     public List<Effect> handle(Input input, long now) {
         effects.clear();
@@ -236,7 +228,9 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         topic.answers = 0;
         topic.announcedTo = 0;
         if (topic.infoHash != null) { // In a small DHT, this node may be the only one that stores the peers.
-            List<PeerAddress> kept = responder.peersOf(topic.infoHash, nowNanos);
+            List<PeerAddress> kept = responder.peersOf(topic.infoHash, nowNanos).stream()
+                    .filter(this::isBelieved)
+                    .toList();
             if (!kept.isEmpty()) {
                 effects.add(new Found(topic.infoHash, kept));
             }
@@ -367,9 +361,14 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         if (reply != null) {
             effects.add(new Send(from, ByteBuffer.wrap(reply.encode()), null));
         }
-        if (reply instanceof Krpc.Reply && !query.readOnly()) {
+        if (reply instanceof Krpc.Reply && !query.readOnly() && isBelieved(from)) {
             probe(new DhtContact(Krpc.id(query.arguments(), "id"), from));
         }
+    }
+
+    /** A forwarder makes strangers come from loopback, so a sender there counts only in a DHT that is local itself. */
+    private boolean isBelieved(PeerAddress sender) {
+        return !sender.isLoopback() || routers.isEmpty() || routers.stream().anyMatch(PeerAddress::isLocal);
     }
 
     /** A node is entered only when it has answered, since a sender's address may be forged. */
@@ -398,7 +397,7 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         }
         tables.forEach((v6, ofFamily) -> {
             for (DhtContact node : DhtContact.parse(Krpc.text(reply.values(), Krpc.nodesKey(v6)), v6)) {
-                if (!mayPass(from, node.address()) || node.id().equals(ofFamily.self())) {
+                if (!from.mayShare(node.address()) || node.id().equals(ofFamily.self())) {
                     continue;
                 }
                 if (lookup != null && lookup.v6 == v6) {
@@ -418,7 +417,7 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
         List<PeerAddress> news = lookup.search.news(Krpc.texts(reply.values(), "values").stream()
                 .filter(value -> value.length() == PeerAddress.V4_BYTES || value.length() == PeerAddress.V6_BYTES)
                 .map(PeerAddress::new)
-                .filter(peer -> mayPass(from, peer))
+                .filter(peer -> from.mayShare(peer))
                 .toList());
         if (!news.isEmpty() && lookup.topic.infoHash != null && !lookup.topic.forgotten) {
             effects.add(new Found(lookup.target, news));

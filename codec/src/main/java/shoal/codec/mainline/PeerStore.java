@@ -51,7 +51,7 @@ final class PeerStore {
     /** Returns random peers of the requester's address family. Addresses of a local network are sent only within it. */
     List<PeerAddress> get(Hash160 infoHash, PeerAddress asker, long nowNanos, RandomGenerator random) {
         var live = new ArrayList<>(live(infoHash, nowNanos)
-                .filter(peer -> peer.isV6() == asker.isV6() && MainlineNode.mayPass(asker, peer))
+                .filter(peer -> peer.isV6() == asker.isV6() && asker.mayShare(peer))
                 .toList());
         Collections.shuffle(live, random);
         return live.subList(0, Math.min(live.size(), asker.isV6() ? TOLD_V6 : TOLD_V4));

@@ -114,8 +114,7 @@ final class Responder {
         tables.forEach((v6, table) -> {
             if (wanted.isEmpty() ? v6 == from.isV6() : wanted.contains(v6 ? "n6" : "n4")) {
                 List<DhtContact> closest = table.closest(target, NodeTable.K + 1, false).stream()
-                        .filter(contact ->
-                                !contact.address().equals(from) && MainlineNode.mayPass(from, contact.address()))
+                        .filter(contact -> !contact.address().equals(from) && from.mayShare(contact.address()))
                         .limit(NodeTable.K)
                         .toList();
                 values.put(Krpc.nodesKey(v6), new Bencode.Bytes(DhtContact.compact(closest)));

@@ -295,9 +295,7 @@ public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
         Predicate<Peer> useful = other -> !other.listed.peerId.equals(asker.listed.peerId)
                 && (other.client.webSocket
                         || other.listed.address.port() > AnnounceRequest.NO_PORT
-                                && (other.client.own
-                                        || !other.client.address.isLoopback()
-                                        || asker.client.address.isLoopback()));
+                                && (other.client.own || asker.client.address.mayShare(other.listed.address)));
         var chosen = new LinkedHashSet<Peer>();
         if (ownFirst && count > 0 && group.own != null && useful.test(group.own)) {
             chosen.add(group.own);

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.net.InetAddress;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PeerAddressTest {
@@ -48,5 +49,19 @@ class PeerAddressTest {
     void aListThatIsCutOffIsRefused() {
         assertEquals("[97.98.99.100:257]", PeerAddress.list("abcd\1\1", 6).toString());
         assertThrows(MalformedException.class, () -> PeerAddress.list("abcd\1\1x", 6));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "100.63.255.255, false",
+        "100.64.0.0, true",
+        "100.127.255.255, true",
+        "100.128.0.0, false",
+        "fec0::1, true"
+    })
+    void theAddressesOfCarriersAndVpnsAreLocal(String text, boolean local) {
+        assertEquals(
+                local,
+                PeerAddress.of(InetAddress.ofLiteral(text).getAddress(), 1).isLocal());
     }
 }

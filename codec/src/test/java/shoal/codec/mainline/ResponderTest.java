@@ -226,4 +226,18 @@ class ResponderTest {
         signer.update(new Bencode.Bytes(text).toBytes());
         return Bencode.Bytes.of(signer.sign()).latin1();
     }
+
+    @ParameterizedTest
+    @CsvSource({"192.0.2.1, 1", "127.0.0.1, 2"})
+    void aSenderOnLoopbackIsAskedInTurnOnlyInALocalDht(String router, int datagrams) {
+        node.handle(
+                new MainlineNode.Routers(
+                        List.of(PeerAddress.of(InetAddress.ofLiteral(router).getAddress(), 1))),
+                0);
+        byte[] ping =
+                new Krpc.Query("tt", "ping", Bencode.Dict.of(Map.of("id", new Bencode.Bytes(FILE))), false).encode();
+        assertEquals(
+                datagrams,
+                send(PeerAddress.of(new byte[] {127, 0, 0, 1}, 2), ping).size());
+    }
 }

@@ -168,4 +168,14 @@ class TrackerSimTest {
     private static String refusal(Tracker tracker, Tracker.Input input) {
         return tracker.handle(input, 0).getFirst() instanceof Tracker.Refused refused ? refused.reason() : "";
     }
+
+    @Test
+    void theInternetLearnsNoAddressOfTheLocalNetwork() {
+        Tracker tracker = tracker(1, 9, 9);
+        tracker.handle(announce(client(1, 1, false), FILE, 1, AnnounceEvent.STARTED, true), 0);
+        var outside = new Client(2, PeerAddress.of(new byte[] {(byte) 192, 0, 2, 1}, 0), false, false);
+        var reply = (Tracker.Announced) tracker.handle(announce(outside, FILE, 2, AnnounceEvent.STARTED, false), 0)
+                .getFirst();
+        assertEquals(List.of(), reply.peers());
+    }
 }
