@@ -3,11 +3,10 @@ package shoal.verticles.torrent.announce;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.URI;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +16,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.tracker.AnnounceReply;
 import shoal.codec.tracker.AnnounceRequest;
+import shoal.verticles.torrent.spi.Hearsay;
 import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
@@ -34,25 +34,7 @@ final class HttpTrackers implements TrackerTransport {
 
     HttpTrackers(Context context, Map<String, String> environment) {
         this.context = context;
-        web = WebClient.anonymous(environment, HttpTrackers::guard);
-    }
-
-    /** A stranger's torrent chooses the address, and must not be able to send requests to a router's or a local service's pages. */
-    private static void guard(URI address) {
-        if (!String.valueOf(address.normalize().getPath()).matches(".*/announce[\\w./-]*")
-                && isLocal(address.getHost())) {
-            throw new MalformedException("on a local network only a path with /announce is asked");
-        }
-    }
-
-    private static boolean isLocal(String host) {
-        try {
-            InetAddress address = InetAddress.getByName(host);
-            return address.isAnyLocalAddress()
-                    || PeerAddress.of(address.getAddress(), 0).isLocal();
-        } catch (UnknownHostException leftToTheProxy) {
-            return false;
-        }
+        web = WebClient.anonymous(environment, Hearsay::requireTracker);
     }
 
     @Override
@@ -86,10 +68,17 @@ final class HttpTrackers implements TrackerTransport {
             if (body.length > MAX_BODY_BYTES) {
                 throw new MalformedException("the answer has more than " + MAX_BODY_BYTES + " bytes");
             }
-            return AnnounceReply.parse(body);
+            return believed(AnnounceReply.parse(body), url);
         } finally {
             turn.release();
         }
+    }
+
+    /** A name with addresses on both sides of the router counts as the internet's. */
+    private static AnnounceReply believed(AnnounceReply reply, URI url) {
+        List<PeerAddress> addresses = Hearsay.resolve(url.getHost(), 1);
+        boolean isLocal = !addresses.isEmpty() && addresses.stream().allMatch(PeerAddress::isLocal);
+        return TrackerTransport.believed(reply, isLocal ? addresses.getFirst() : Hearsay.INTERNET);
     }
 
     @Override

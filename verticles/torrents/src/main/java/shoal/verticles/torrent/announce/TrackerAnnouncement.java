@@ -8,7 +8,6 @@ import java.net.URI;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
-import java.util.regex.Pattern;
 import shoal.codec.base.Endpoint;
 import shoal.codec.tracker.AnnounceEvent;
 import shoal.codec.tracker.AnnounceReply;
@@ -22,7 +21,6 @@ import shoal.verticles.torrent.spi.Swarm;
 final class TrackerAnnouncement implements Announcement {
     private static final int MAX_WANTED = 200;
     private static final long FAREWELL_MILLIS = 1_500;
-    private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127\\.[\\d.]+|\\[?[0:]+:1]?");
 
     private final Vertx vertx;
     private final Swarm swarm;
@@ -128,11 +126,7 @@ final class TrackerAnnouncement implements Announcement {
     }
 
     private void accept(AnnounceReply.Peers reply) {
-        // A tracker on another machine cannot mean this one's loopback.
-        boolean isHere = LOOPBACK.matcher(tracker.getHost()).matches();
-        List<Endpoint> peers = reply.peers().stream()
-                .filter(peer -> isHere || !LOOPBACK.matcher(peer.host()).matches())
-                .toList();
+        List<Endpoint> peers = reply.peers();
         state = "named " + peers.size() + (peers.size() == 1 ? " peer" : " peers");
         trackerId = reply.trackerId().isEmpty() ? trackerId : reply.trackerId();
         remark(reply.warning());

@@ -4,14 +4,14 @@ import java.net.URI;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
+import shoal.verticles.torrent.spi.PeerLog;
 
 /** Logs what happens to trackers once, however many torrents name them, and keeps passkeys out of it. */
 final class TrackerNews {
-    private static final Logger LOG = LoggerFactory.getLogger(TrackerNews.class);
     private static final int SHORTEST_SECRET = 6;
+
+    private final PeerLog log = new PeerLog(TrackerNews.class);
 
     /** The number of announcements that fail, by tracker. */
     private final Map<String, Integer> failing = new HashMap<>();
@@ -36,7 +36,7 @@ final class TrackerNews {
 
     void lost(URI tracker, String reason) {
         if (failing.merge(shown(tracker), 1, Integer::sum) == 1) {
-            LOG.warn(
+            log.warn(
                     "the tracker {} cannot be used: {}. Transfers go on, and it is tried again.",
                     shown(tracker),
                     reason);
@@ -47,11 +47,11 @@ final class TrackerNews {
     void settled(URI tracker, boolean answered) {
         if (failing.compute(shown(tracker), (_, count) -> count == null || count == 1 ? null : count - 1) == null
                 && answered) {
-            LOG.info("the tracker {} answers again", shown(tracker));
+            log.info("the tracker {} answers again", shown(tracker));
         }
     }
 
     void remark(URI tracker, String torrent, String words) {
-        LOG.warn("the tracker {} says about {}: {}", shown(tracker), torrent, words);
+        log.warn("the tracker {} says about {}: {}", shown(tracker), torrent, words);
     }
 }

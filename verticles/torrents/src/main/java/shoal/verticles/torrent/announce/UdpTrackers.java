@@ -70,7 +70,7 @@ final class UdpTrackers implements TrackerTransport {
         var driver = new MachineDriver<>(context.owner(), machine, new UdpAnnounce.Tick(), effect -> {
             switch (effect) {
                 case UdpAnnounce.Send(ByteBuffer datagram) -> from.send(to, datagram);
-                case UdpAnnounce.Replied(AnnounceReply said) -> reply.complete(said);
+                case UdpAnnounce.Replied(AnnounceReply said) -> reply.complete(TrackerTransport.believed(said, to));
                 case UdpAnnounce.TimedOut _ -> reply.fail("it does not answer");
             }
         });

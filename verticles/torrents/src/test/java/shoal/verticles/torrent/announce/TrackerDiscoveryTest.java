@@ -9,7 +9,9 @@ import static shoal.verticles.torrent.spi.RecordingSwarm.on;
 
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
+import java.net.URI;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -17,9 +19,13 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.Bencode;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.torrent.spi.Announcement;
@@ -132,5 +138,55 @@ class TrackerDiscoveryTest {
             }
         }
         assertFalse(strayed.get());
+    }
+
+    @Test
+    void aTrackerOnTheInternetNamesNoPeerAtHome() throws Exception {
+        Bencode peers = new Bencode.Items(Stream.of(
+                        "0.0.0.0",
+                        "::ffff:127.0.0.1",
+                        "2130706433",
+                        "localhost",
+                        "192.168.0.1",
+                        "100.100.100.100",
+                        "192.0.2.2")
+                .<Bencode>map(
+                        host -> Bencode.Dict.of(Map.of("ip", new Bencode.Bytes(host), "port", new Bencode.Int(22))))
+                .toList());
+        // The proxy answers in the tracker's place.
+        String proxy = server(request -> request.response()
+                .end(Buffer.buffer(Bencode.Dict.of(Map.of("peers", peers)).encode())));
+        var proxied = new TrackerDiscovery(context, Map.of("http_proxy", proxy), List.of());
+        var swarm = new RecordingSwarm("a", 1, "http://192.0.2.1/announce");
+        Announcement announcement = on(context, () -> proxied.announce(swarm)).getFirst();
+        assertEquals(new Endpoint("192.0.2.2", 22), swarm.nextFound());
+        assertEquals("http://192.0.2.1 (named 1 peer)", on(context, announcement::status));
+        awaitOn(context, proxied::close);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"/announce/%2e%2e/admin", "/admin;/announce", "/admin%3F/announce"})
+    void aLocalPageDoesNotPassForAnAnnounce(String path) throws Exception {
+        String address = server(request -> request.response().end());
+        try (var log = new CapturedLog()) {
+            announce(new RecordingSwarm("a", 1, address + path));
+            String line = log.awaitLine("the tracker " + address + " cannot be used.*")
+                    .getLast();
+            assertTrue(line.contains("only a path with /announce"), line);
+        }
+    }
+
+    @Test
+    void aTrackerDoesNotFillTheLog() {
+        var news = new TrackerNews();
+        URI tracker = URI.create("http://tracker.example");
+        try (var log = new CapturedLog()) {
+            for (int i = 0; i < 500; i++) {
+                news.remark(tracker, "m.gguf", "remark " + i);
+                news.lost(tracker, "it is gone");
+                news.settled(tracker, true);
+            }
+            assertTrue(log.rest().size() < 50, log.rest().size() + " lines");
+        }
     }
 }
