@@ -24,6 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
+import shoal.verticles.torrent.spi.PeerLog;
 
 /**
  * A non-blocking UDP socket that is read and written on one context; a thread of its own only waits for it to become
@@ -50,6 +51,7 @@ public final class UdpSocket {
     private final InetSocketAddress bound;
     private final ByteBuffer incoming = ByteBuffer.allocateDirect(65_536);
     private final List<Receiver> receivers = new ArrayList<>();
+    private final PeerLog faults = new PeerLog(UdpSocket.class);
     private final Semaphore drained = new Semaphore(0);
 
     /** @throws IOException if the address cannot be bound */
@@ -147,7 +149,7 @@ public final class UdpSocket {
                 incoming.flip();
                 PeerAddress from = PeerAddress.of(sender.getAddress().getAddress(), sender.getPort());
                 if (incoming.hasRemaining() && from.isUnicast()) {
-                    receivers.forEach(receiver -> receiver.receive(from, incoming));
+                    faults.forEach(receivers, receiver -> receiver.receive(from, incoming));
                 }
             }
         } catch (IOException failure) {
@@ -155,6 +157,6 @@ public final class UdpSocket {
         } finally {
             drained.release();
         }
-        receivers.forEach(Receiver::endOfBatch);
+        faults.forEach(receivers, Receiver::endOfBatch);
     }
 }

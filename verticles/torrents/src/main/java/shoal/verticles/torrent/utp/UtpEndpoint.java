@@ -21,6 +21,7 @@ import shoal.codec.utp.UtpPacket;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
+import shoal.verticles.torrent.spi.PeerLog;
 import shoal.verticles.torrent.udp.UdpSocket;
 
 /** All uTP connections on one socket: it dials, accepts, and gives each datagram to its connection. */
@@ -28,6 +29,7 @@ public final class UtpEndpoint implements Dialer {
     /** Connections that have not yet proven their address. The oldest gives way, so forged SYNs cannot lock others out for long. */
     private static final int MAX_HALF_OPEN = 256;
 
+    private static final int MAX_HALF_OPEN_OF_ONE = 64;
     private static final int MAX_ACCEPTED = 2_048;
     private static final int MAX_ACCEPTED_OF_ONE = 128;
     private static final int RESETS_PER_SECOND = 50;
@@ -46,6 +48,8 @@ public final class UtpEndpoint implements Dialer {
     private final Map<Key, UtpStream> streams = new HashMap<>();
     private final LinkedHashSet<UtpStream> halfOpen = new LinkedHashSet<>();
     private final Set<UtpStream> touched = new LinkedHashSet<>();
+    private final PeerLog faults = new PeerLog(UtpEndpoint.class);
+    private final Quota<String> opening = new Quota<>(Integer.MAX_VALUE, MAX_HALF_OPEN_OF_ONE);
     private final Quota<String> accepted = new Quota<>(MAX_ACCEPTED, MAX_ACCEPTED_OF_ONE);
     private final Throttle<String> resets = new Throttle<>(RESETS_PER_SECOND, RESETS_PER_SECOND);
     private final ByteBuffer outgoing = ByteBuffer.allocateDirect(2_048);
@@ -70,7 +74,7 @@ public final class UtpEndpoint implements Dialer {
 
             @Override
             public void endOfBatch() {
-                touched.forEach(UtpStream::tick);
+                faults.forEach(touched, UtpStream::tick);
                 touched.clear();
             }
         });
@@ -121,7 +125,7 @@ public final class UtpEndpoint implements Dialer {
     }
 
     private @Nullable UtpStream accept(Key key, UtpPacket syn) {
-        if (acceptor == null || closed) {
+        if (acceptor == null || closed || !opening.take(key.peer.subscriber())) {
             return null;
         }
         if (halfOpen.size() >= MAX_HALF_OPEN) {
@@ -129,14 +133,19 @@ public final class UtpEndpoint implements Dialer {
         }
         UtpStream stream = open(key, UtpConnection.accept(syn, key.peer.isV6(), random));
         halfOpen.add(stream);
-        stream.connected().andThen(_ -> halfOpen.remove(stream)).onSuccess(_ -> {
-            if (accepted.take(key.peer.subscriber())) {
-                stream.ended().onComplete(_ -> accepted.release(key.peer.subscriber()));
-                acceptor.accept(stream);
-            } else {
-                stream.abandon("too many connections");
-            }
-        });
+        stream.connected()
+                .andThen(_ -> {
+                    halfOpen.remove(stream);
+                    opening.release(key.peer.subscriber());
+                })
+                .onSuccess(_ -> {
+                    if (accepted.take(key.peer.subscriber())) {
+                        stream.ended().onComplete(_ -> accepted.release(key.peer.subscriber()));
+                        acceptor.accept(stream);
+                    } else {
+                        stream.abandon("too many connections");
+                    }
+                });
         return stream;
     }
 

@@ -11,9 +11,13 @@ import io.vertx.core.Context;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -24,6 +28,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
+import shoal.codec.utp.UtpPacket;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.udp.UdpSocket;
 
@@ -87,5 +92,44 @@ class UtpEndpointTest {
                 Objects.requireNonNull(assertThrows(ExecutionException.class, this::dialFirst)
                                 .getCause())
                         .getMessage());
+    }
+
+    @Test
+    void aProtocolThatThrowsDoesNotSilenceTheOthersOnItsSocket() throws Exception {
+        on(context, () -> {
+            sockets.add(new UdpSocket(context, new InetSocketAddress("127.0.0.1", 0)));
+            sockets.getFirst().add((_, _) -> {
+                throw new IllegalStateException("a test's fault");
+            });
+            return new UtpEndpoint(context, sockets.getFirst(), _ -> {});
+        });
+        assertEquals(ByteStream.Transport.UTP, dialFirst().transport());
+    }
+
+    @Test
+    void oneHostHasOnlySomeOfTheHalfOpenPlaces() throws Exception {
+        on(context, () -> endpoint(_ -> {}));
+        try (var caller = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
+            caller.connect(InetAddress.getLoopbackAddress(), sockets.getFirst().port());
+            caller.setSoTimeout(60_000);
+            ByteBuffer none = ByteBuffer.allocate(0);
+            // The loop is busy meanwhile, so no place is given up for its age.
+            on(context, () -> {
+                for (int i = 0; i < 65; i++) {
+                    byte[] syn = new UtpPacket(UtpPacket.Type.SYN, 2 * i, 0, 0, 0, 1, 0, none, none)
+                            .writeTo(ByteBuffer.allocate(UtpPacket.HEADER_BYTES))
+                            .array();
+                    caller.send(new DatagramPacket(syn, syn.length));
+                }
+                return null;
+            });
+            var types = new ArrayList<UtpPacket.Type>();
+            while (types.size() < 65) {
+                var answer = new DatagramPacket(new byte[UtpPacket.HEADER_BYTES], UtpPacket.HEADER_BYTES);
+                caller.receive(answer);
+                types.add(UtpPacket.parse(ByteBuffer.wrap(answer.getData())).type());
+            }
+            assertEquals(1, Collections.frequency(types, UtpPacket.Type.RESET));
+        }
     }
 }
