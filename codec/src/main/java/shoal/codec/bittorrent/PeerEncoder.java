@@ -43,7 +43,8 @@ public final class PeerEncoder {
         out.putInt(9 + block.size()).put((byte) PIECE).putInt(block.piece()).putInt(block.offset());
     }
 
-    private static ByteWriter write(PeerMessage message, ByteWriter out) {
+    /** Appends the message, and returns out. */
+    public static ByteWriter write(PeerMessage message, ByteWriter out) {
         return switch (message) {
             case PeerMessage.Handshake hello ->
                 out.putBytes(PROTOCOL)

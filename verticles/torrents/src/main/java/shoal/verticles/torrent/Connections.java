@@ -7,8 +7,6 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
 import shoal.codec.bittorrent.PeerList;
@@ -19,7 +17,6 @@ import shoal.verticles.torrent.spi.ByteStream;
 
 /** The connections of one swarm: dialling, handshakes and bans. */
 final class Connections {
-    private static final Logger LOG = LoggerFactory.getLogger(Connections.class);
     private static final int MAX_DIALS_AT_ONCE = 16;
     private static final int MAX_BANS = 4096;
     /** A complete swarm waits for leechers, and waits this much longer before it dials an address again. */
@@ -33,7 +30,7 @@ final class Connections {
     private final TorrentNetwork network;
     private final PeerList addresses = new PeerList();
     private final Map<Hash160, PeerSession> sessions = new LinkedHashMap<>();
-    private final SequencedMap<Hash160, Long> bannedUntil = new LinkedHashMap<>();
+    private final SequencedMap<String, Long> bannedUntil = new LinkedHashMap<>();
 
     private int dialling;
 
@@ -81,11 +78,8 @@ final class Connections {
         }
         wire.closed().onSuccess(why -> {
             if (!wire.isAdmitted()) {
-                upgradeRefused |= initiator && why.equals("closed the connection");
-                ended(
-                        dialled,
-                        why.equals("closed the connection") ? "closed the TCP connection before the handshake" : why,
-                        null);
+                upgradeRefused |= dialled != null && wire.wasHungUpOn();
+                ended(dialled, wire.wasHungUpOn() ? why + " before the handshake" : why, null);
             }
         });
         if (initiator) {
@@ -103,7 +97,7 @@ final class Connections {
         Hash160 ours = sent != null ? sent : theirs.v2() ? link.wireHashes().getLast() : theirs.infoHash();
         String refusal = swarm.isClosed() || !link.wireHashes().contains(theirs.infoHash()) && !mayBeUpgrade
                 ? "speaks of another torrent"
-                : refusal(theirs.peerId(), sent != null);
+                : refusal(wire, theirs.peerId(), sent != null);
         if (refusal != null) {
             wire.close(refusal);
             return;
@@ -120,11 +114,11 @@ final class Connections {
         session.start();
     }
 
-    private @Nullable String refusal(Hash160 peerId, boolean initiator) {
+    private @Nullable String refusal(PeerWire wire, Hash160 peerId, boolean initiator) {
         if (peerId.equals(network.peerId)) {
             return "is this process";
         }
-        if (MachineDriver.nowNanos() < bannedUntil.getOrDefault(peerId, Long.MIN_VALUE)) {
+        if (MachineDriver.nowNanos() < bannedUntil.getOrDefault(banKey(wire, peerId), Long.MIN_VALUE)) {
             return "is banned for now";
         }
         PeerSession other = sessions.get(peerId);
@@ -141,16 +135,24 @@ final class Connections {
 
     /** The peer takes connections at this address, which is not dialled while its session lasts. */
     void listensAt(PeerSession session, @Nullable Endpoint address) {
-        if (address != null
-                && session.address == null
-                && (address.equals(session.wire.dialled) || addresses.occupy(address))) {
+        if (address == null || session.address != null) {
+            return;
+        }
+        // A caller that may have come through a forwarder must not have a port of this machine dialled.
+        boolean neverDialled = session.wire.mayBeForwarded() && !addresses.knows(address);
+        if (neverDialled || address.equals(session.wire.dialled) || addresses.occupy(address)) {
             session.address = address;
             addresses.talks(address);
         }
     }
 
+    /** A peer chooses its id, and may choose another's. Only on a local network do many honest ones share an address. */
+    private static String banKey(PeerWire wire, Hash160 peerId) {
+        return wire.remote == null || wire.remote.isLocal() ? peerId.toHex() : wire.remote.subscriber();
+    }
+
     void ban(PeerSession session, String why, long untilNanos) {
-        bannedUntil.put(session.peerId, untilNanos);
+        bannedUntil.put(banKey(session.wire, session.peerId), untilNanos);
         if (bannedUntil.size() > MAX_BANS) {
             bannedUntil.pollFirstEntry();
         }
@@ -162,9 +164,9 @@ final class Connections {
         session.end();
         ended(session.address, why, session);
         if (session.wire.wasMalformed()) {
-            LOG.warn("[TORRENT] dropped {}: {}", session, why);
+            network.log.warn("[TORRENT] dropped {}: {}", session, why);
         } else if (session.sentBytes() > 0) {
-            LOG.info(
+            network.log.info(
                     "[TORRENT] {} took {} of {} and gave {}; it {}",
                     session,
                     megabytes(session.sentBytes()),
@@ -181,7 +183,8 @@ final class Connections {
     private void ended(@Nullable Endpoint address, String why, @Nullable PeerSession session) {
         if (address != null) {
             long now = MachineDriver.nowNanos();
-            long notBefore = session == null ? now : bannedUntil.getOrDefault(session.peerId, now);
+            long notBefore =
+                    session == null ? now : bannedUntil.getOrDefault(banKey(session.wire, session.peerId), now);
             addresses.ended(address, why, session != null && session.receivedBytes() > 0, notBefore, now);
         }
     }

@@ -8,8 +8,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.verticles.driver.MachineDriver;
@@ -19,7 +17,6 @@ import shoal.verticles.driver.MachineDriver;
  * peer, so that a wrong hash has one culprit; a peer that refuses or stalls is followed by the next.
  */
 final class OnePeerFetch {
-    private static final Logger LOG = LoggerFactory.getLogger(OnePeerFetch.class);
     private static final int WINDOW = 16;
     private static final long STALL_NANOS = 5_000_000_000L;
     private static final long PAUSE_NANOS = 5_000_000_000L;
@@ -115,7 +112,7 @@ final class OnePeerFetch {
             return;
         }
         String why = "its " + subject.name() + " does not match the hash";
-        LOG.warn("[TORRENT] dropped {}: {}", from, why);
+        swarm.network.log.warn("[TORRENT] dropped {}: {}", from, why);
         swarm.connections.ban(from, why, MachineDriver.nowNanos() + BAN_NANOS);
         askOn();
     }

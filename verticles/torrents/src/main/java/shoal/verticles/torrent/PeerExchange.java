@@ -1,6 +1,5 @@
 package shoal.verticles.torrent;
 
-import java.net.InetAddress;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -9,8 +8,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
+import shoal.codec.base.Throttle;
 import shoal.codec.bittorrent.PexMessage;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.spi.Hearsay;
 
 /** Tells one peer of the swarm's other peers, and learns its own (BEP 11). */
 final class PeerExchange {
@@ -20,6 +21,10 @@ final class PeerExchange {
     private final TorrentSwarm swarm;
     private final PeerSession session;
     private final Set<PeerAddress> told = new HashSet<>();
+
+    /** A peer may send one message a minute. What is far beyond that would keep this process dialling its victims. */
+    private final Throttle<String> messages = new Throttle<>(1 / 30.0, 3);
+
     private long nextNanos = Long.MIN_VALUE;
 
     PeerExchange(TorrentSwarm swarm, PeerSession session) {
@@ -37,7 +42,7 @@ final class PeerExchange {
                 .filter(other -> other != session)
                 .map(PeerExchange::listeningAddress)
                 .filter(Objects::nonNull)
-                .filter(this::mayPass)
+                .filter(peer()::mayShare)
                 .collect(Collectors.toSet());
         List<PeerAddress> added = now.stream()
                 .filter(address -> !told.contains(address))
@@ -56,10 +61,11 @@ final class PeerExchange {
     }
 
     void heard(byte[] payload) {
-        if (swarm.isPublic()) {
+        if (swarm.isPublic() && messages.allows("", MachineDriver.nowNanos())) {
+            PeerAddress sender = session.wire.mayBeForwarded() ? Hearsay.INTERNET : peer();
             swarm.connections.found(
                     PexMessage.parse(payload).added().stream()
-                            .filter(this::mayPass)
+                            .filter(sender::mayShare)
                             .limit(2 * MAX_ADDRESSES)
                             .map(PeerAddress::toEndpoint)
                             .toList(),
@@ -67,19 +73,13 @@ final class PeerExchange {
         }
     }
 
-    /** A peer on the internet neither learns addresses inside this home, nor has this process dial any. */
-    private boolean mayPass(PeerAddress address) {
-        Endpoint peer = session.wire.stream.remote();
-        return address.isUnicast()
-                && (!address.isLocal()
-                        || peer != null && (address.isLoopback() ? Reach.isLoopback(peer) : !Reach.isPublic(peer)));
+    private PeerAddress peer() {
+        return Objects.requireNonNullElse(session.wire.remote, Hearsay.INTERNET);
     }
 
     private static @Nullable PeerAddress listeningAddress(PeerSession session) {
-        Endpoint remote = session.wire.stream.remote();
+        PeerAddress remote = session.wire.remote;
         Endpoint listens = session.address;
-        return remote == null || listens == null
-                ? null
-                : PeerAddress.of(InetAddress.ofLiteral(remote.host()).getAddress(), listens.port());
+        return remote == null || listens == null ? null : remote.withPort(listens.port());
     }
 }

@@ -40,6 +40,10 @@ final class PeerSession implements PeerWire.Owner {
     private boolean isChoked = true;
     private boolean interests;
 
+    // What walks through all pieces waits for the end of a read, which may hold 100,000 such messages.
+    private boolean owesFit;
+    private boolean owesUpdate;
+
     PeerSession(
             TorrentSwarm swarm, PeerWire wire, PeerMessage.Handshake handshake, boolean isInitiator, boolean speaksV2) {
         this.swarm = swarm;
@@ -100,7 +104,7 @@ final class PeerSession implements PeerWire.Owner {
             case PeerMessage.Have(int piece) -> has(piece);
             case PeerMessage.Holds(BitSet pieces, int _) -> {
                 has.or(pieces);
-                fit();
+                owesFit = true;
             }
             case Signal signal -> signalled(signal);
             case PeerMessage.Extended(int id, byte[] payload) -> extended(id, payload);
@@ -115,15 +119,26 @@ final class PeerSession implements PeerWire.Owner {
 
     @Override
     public void readEnded() {
+        if (owesFit) {
+            fit();
+        } else if (owesUpdate) {
+            update();
+        }
+        owesFit = false;
+        owesUpdate = false;
         downloads.flush();
         uploads.pump();
     }
 
     private void signalled(Signal signal) {
         switch (signal) {
-            case CHOKE, UNCHOKE -> {
-                chokesUs = signal == Signal.CHOKE;
-                update();
+            case CHOKE -> {
+                chokesUs = true;
+                downloads.update(false, has);
+            }
+            case UNCHOKE -> {
+                chokesUs = false;
+                owesUpdate = true;
             }
             // There is no tit-for-tat: the upload scheduler gives every leecher the same share.
             case INTERESTED -> {
@@ -133,8 +148,8 @@ final class PeerSession implements PeerWire.Owner {
                 }
             }
             case HAVE_ALL -> {
+                owesFit |= !hasAll;
                 hasAll = true;
-                fit();
             }
             case KEEP_ALIVE, NOT_INTERESTED, HAVE_NONE -> {}
         }
@@ -149,9 +164,7 @@ final class PeerSession implements PeerWire.Owner {
         if (!has.get(piece)) {
             has.set(piece);
             downloads.has(piece, has);
-            if (!interests) {
-                update();
-            }
+            owesUpdate |= !interests;
         }
     }
 

@@ -4,16 +4,17 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.PeerAddress;
 import shoal.codec.bittorrent.PeerDecoder;
 import shoal.codec.bittorrent.PeerEncoder;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
+import shoal.verticles.torrent.spi.Hearsay;
 
 /** One connection of the peer wire: messages both ways, keep-alives and timeouts. Its owner interprets the messages. */
 final class PeerWire {
@@ -28,7 +29,19 @@ final class PeerWire {
     /** A tab may be taking pieces on its other channels, which this wire does not see. */
     private static final long TAB_IDLE_NANOS = 1800 * SECOND;
 
+    /** Some clients ask for all of the metadata at once. */
     private static final int MAX_UNSENT_BYTES = 16 << 20;
+
+    /** Pieces wait for their turn, but other answers are queued at once. Beyond this they count against the bound that all wires share. */
+    private static final int OWN_QUEUE_BYTES = 256 << 10;
+
+    private static final int SHARED_QUEUE_BYTES = 32 << 20;
+
+    /** What a waiting write costs beside its bytes. */
+    private static final int WRITE_OVERHEAD = 256;
+
+    /** One read may hold thousands of requests, each for up to 256 KiB. */
+    private static final int MAX_OUTBOX_BYTES = 64 << 10;
 
     interface Owner {
         /** @throws MalformedException to close the wire */
@@ -42,30 +55,43 @@ final class PeerWire {
     /** Null if the peer called, or a tracker brought the two together. */
     final @Nullable Endpoint dialled;
 
+    /** Null where the transport hides it. */
+    final @Nullable PeerAddress remote;
+
+    private final TorrentNetwork network;
     private final Context context;
     private final PeerDecoder decoder = new PeerDecoder();
-    private final List<PeerMessage> outbox = new ArrayList<>();
+
     private final Promise<String> closed = Promise.promise();
     private final long openedNanos = MachineDriver.nowNanos();
+    private ByteWriter outbox = new ByteWriter();
     private Owner owner;
     private boolean admitted;
     private boolean reading;
     private boolean malformed;
+    private boolean hungUpOn;
     private long heardNanos = openedNanos;
     private long sentNanos = openedNanos;
     private long usedNanos = openedNanos;
     private long drainedNanos;
     private long unsentBytes;
+    private long queuedBytes;
 
-    PeerWire(Context context, ByteStream stream, @Nullable Endpoint dialled, Owner owner) {
-        this.context = context;
+    PeerWire(TorrentNetwork network, ByteStream stream, @Nullable Endpoint dialled, Owner owner) {
+        this.network = network;
+        context = network.vertx.getOrCreateContext();
+        remote = Hearsay.literal(stream.remote());
         this.stream = stream;
         this.dialled = dialled;
         this.owner = owner;
     }
 
     void start() {
-        stream.onClose(closed::tryComplete);
+        closed().onSuccess(_ -> network.queuedBytes -= queuedBytes);
+        stream.onClose(why -> {
+            hungUpOn = !isClosed();
+            closed.tryComplete(why);
+        });
         stream.onBytes(this::read);
     }
 
@@ -93,6 +119,16 @@ final class PeerWire {
         return malformed;
     }
 
+    /** Whether the stream ended before this side closed it. */
+    boolean wasHungUpOn() {
+        return hungUpOn;
+    }
+
+    /** A forwarder on this machine makes any caller come from loopback. */
+    boolean mayBeForwarded() {
+        return dialled == null && remote != null && remote.isLoopback();
+    }
+
     private void read(ByteBuffer bytes) {
         heardNanos = MachineDriver.nowNanos();
         reading = true;
@@ -108,6 +144,9 @@ final class PeerWire {
         } catch (MalformedException wrong) {
             malformed = true;
             close(String.valueOf(wrong.getMessage()));
+        } catch (RuntimeException fault) {
+            network.log.fault(this, fault);
+            close("was dropped after a fault"); // The rest of this read is lost.
         } finally {
             reading = false;
         }
@@ -116,10 +155,12 @@ final class PeerWire {
 
     /** Messages of one turn of the event loop share a write. */
     void send(PeerMessage message) {
-        if (outbox.isEmpty() && !reading) {
+        if (outbox.size() == 0 && !reading) {
             context.runOnContext(_ -> flush());
         }
-        outbox.add(message);
+        if (PeerEncoder.write(message, outbox).size() >= MAX_OUTBOX_BYTES) {
+            flush();
+        }
     }
 
     /** Writes encoded messages after those that were sent before. The bytes must stay until the future completes. */
@@ -129,10 +170,23 @@ final class PeerWire {
     }
 
     private void flush() {
-        if (!outbox.isEmpty()) {
-            ByteBuffer bytes = PeerEncoder.encode(outbox);
-            outbox.clear();
-            transmit(bytes);
+        if (outbox.size() == 0) {
+            return;
+        }
+        ByteBuffer bytes = outbox.asBuffer();
+        outbox = new ByteWriter();
+        int cost = bytes.remaining() + WRITE_OVERHEAD;
+        if (queuedBytes + cost > OWN_QUEUE_BYTES && network.queuedBytes + cost > SHARED_QUEUE_BYTES) {
+            close("asks and does not read");
+        }
+        countQueued(cost);
+        transmit(bytes).onComplete(_ -> countQueued(-cost));
+    }
+
+    private void countQueued(int bytes) {
+        if (!isClosed()) {
+            queuedBytes += bytes;
+            network.queuedBytes += bytes;
         }
     }
 

@@ -7,9 +7,13 @@ import java.net.InetAddress;
 import java.net.URI;
 import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -25,6 +29,7 @@ import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
 import shoal.verticles.torrent.spi.Discovery;
+import shoal.verticles.torrent.spi.PeerLog;
 import shoal.verticles.torrent.spi.Swarm;
 import shoal.verticles.torrent.tcp.TcpTransport;
 import shoal.verticles.torrent.webrtc.TabGenerator;
@@ -37,9 +42,16 @@ final class TorrentNetwork {
 
     private static final int PORTS_TRIED = 8;
 
+    /** One host may use all connections while no other wants them, but can count on only one of so many. */
+    private static final int SHARES = 8;
+
     final Vertx vertx;
     final Profile profile;
     final Hash160 peerId = newPeerId();
+    final PeerLog log = new PeerLog(TorrentNetwork.class);
+
+    /** What all wires have queued beside pieces; they keep the count. */
+    long queuedBytes;
 
     private final List<URI> ownTrackers;
     private final TcpTransport tcp;
@@ -49,6 +61,10 @@ final class TorrentNetwork {
 
     private final List<Discovery> discoveries = new ArrayList<>();
     private final Set<PeerWire> wires = new LinkedHashSet<>();
+
+    /** The wires that others have opened, by subscriber, oldest first. */
+    private final Map<String, SequencedSet<PeerWire>> callers = new HashMap<>();
+
     private int dialling;
     private int port;
 
@@ -163,30 +179,56 @@ final class TorrentNetwork {
     }
 
     int room() {
-        return Math.max(0, profile.torrent().connections() - wires.size() - dialling);
+        int surplus = callers.values().stream()
+                .mapToInt(ofHost -> Math.max(0, ofHost.size() - share()))
+                .sum();
+        return Math.max(0, profile.torrent().connections() - wires.size() + surplus - dialling);
+    }
+
+    private int share() {
+        return Math.max(1, profile.torrent().connections() / SHARES);
+    }
+
+    /** Closes an idle wire, or else one of the host that is furthest beyond its share. @param held by the newcomer's host */
+    private void makeRoom(int held) {
+        long now = MachineDriver.nowNanos();
+        wires.stream()
+                .filter(wire -> wire.isIdle(now))
+                .findFirst()
+                .ifPresentOrElse(
+                        idle -> idle.close("was idle, and another peer needs the connection"),
+                        () -> callers.values().stream()
+                                .filter(ofHost -> ofHost.size() > Math.max(share(), held + 1))
+                                .max(Comparator.comparingInt(Set::size))
+                                .ifPresent(ofHost -> ofHost.getLast()
+                                        .close("had more than its share, and another peer needs the connection")));
     }
 
     /** Starts a wire on the stream, or closes it if no connection can be spared. */
     @Nullable PeerWire open(ByteStream stream, @Nullable Endpoint dialled, PeerWire.Owner owner) {
-        long now = MachineDriver.nowNanos();
+        var wire = new PeerWire(this, stream, dialled, owner);
+        String host = dialled == null && wire.remote != null ? wire.remote.subscriber() : null;
         if (wires.size() >= profile.torrent().connections()) {
-            wires.stream()
-                    .filter(wire -> wire.isIdle(now))
-                    .findFirst()
-                    .ifPresent(idle -> idle.close("was idle, and another peer needs the connection"));
+            makeRoom(callers.get(host) instanceof Set<PeerWire> ofHost ? ofHost.size() : 0);
         }
         if (wires.size() >= profile.torrent().connections()) {
             stream.close("all " + wires.size() + " connections of torrent.connections are in use");
             return null;
         }
-        var wire = new PeerWire(vertx.getOrCreateContext(), stream, dialled, owner);
+
         wires.add(wire);
         wire.closed().onSuccess(_ -> wires.remove(wire));
+        if (host != null) {
+            callers.computeIfAbsent(host, _ -> new LinkedHashSet<>()).add(wire);
+            wire.closed()
+                    .onSuccess(_ -> callers.computeIfPresent(
+                            host, (_, ofHost) -> ofHost.remove(wire) && ofHost.isEmpty() ? null : ofHost));
+        }
         return wire;
     }
 
     void tick(long nowNanos) {
-        List.copyOf(wires).forEach(wire -> wire.tick(nowNanos));
+        log.forEach(wires, wire -> wire.tick(nowNanos));
     }
 
     Future<?> close() {

@@ -95,7 +95,7 @@ final class TorrentSwarm {
                 : link.with(other.trackers(), other.peers(), other.webSeeds());
         if (learns) {
             metadata.stopInfo();
-            connections.sessions().forEach(PeerSession::metadataArrived);
+            network.log.forEach(connections.sessions(), PeerSession::metadataArrived);
             informed.tryComplete();
         }
     }
@@ -160,7 +160,7 @@ final class TorrentSwarm {
         if (!before.isEmpty()) {
             interestedUntilNanos = MachineDriver.nowNanos() + INTEREST_NANOS;
         }
-        connections.sessions().forEach(PeerSession::update);
+        network.log.forEach(connections.sessions(), PeerSession::update);
     }
 
     private List<ForeignSources.WebFile> webFiles(FileSpan span) {
@@ -269,7 +269,7 @@ final class TorrentSwarm {
         connections.dial();
         metadata.askOn();
         List<PeerSession> sessions = connections.sessions();
-        sessions.forEach(session -> session.tick(nowNanos));
+        network.log.forEach(sessions, session -> session.tick(nowNanos));
         tellIfWhole();
         if (wantsPieces() && sessions.size() < ENOUGH_PEERS && nowNanos >= findMoreNanos) {
             findMoreNanos = nowNanos + FIND_MORE_NANOS;
@@ -306,5 +306,10 @@ final class TorrentSwarm {
         bindings.values().forEach(binding -> binding.stopListening.run());
         connections.sessions().forEach(session -> session.wire.close(why));
         return Future.join(announcements().map(Announcement::stop).toList());
+    }
+
+    @Override
+    public String toString() {
+        return link.label();
     }
 }

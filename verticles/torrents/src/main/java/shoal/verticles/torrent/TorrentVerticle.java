@@ -152,7 +152,7 @@ public final class TorrentVerticle extends VerticleBase {
     private void tick() {
         long now = MachineDriver.nowNanos();
         network.tick(now);
-        List.copyOf(swarms).forEach(swarm -> swarm.tick(now));
+        network.log.forEach(swarms, swarm -> swarm.tick(now));
         sentBytes = files.sentBytes();
     }
 

@@ -8,6 +8,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.internal.net.NetSocketInternal;
 import io.vertx.core.net.NetSocket;
 import io.vertx.core.net.SocketAddress;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,8 @@ final class TcpStream implements ByteStream {
                 .config()
                 .setRecvByteBufAllocator(new AdaptiveRecvByteBufAllocator(1024, 4096, MAX_READ_BYTES));
         socket.pause();
-        socket.exceptionHandler(failure -> close(TcpTransport.reason(failure)));
+        socket.exceptionHandler(failure ->
+                close(failure instanceof IOException ? "closed the connection" : String.valueOf(failure.getMessage())));
         socket.closeHandler(_ -> ended.tryComplete("closed the connection"));
     }
 

@@ -1,12 +1,13 @@
 package shoal.verticles.torrent.tcp;
 
+import io.netty.channel.ConnectTimeoutException;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.net.NetClient;
 import io.vertx.core.net.NetClientOptions;
 import io.vertx.core.net.NetServer;
 import java.io.IOException;
-import java.util.Locale;
+import java.net.ConnectException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
@@ -44,17 +45,12 @@ public final class TcpTransport implements Dialer {
                 .recover(failure -> Future.failedFuture(reason(failure)));
     }
 
-    static String reason(Throwable failure) {
-        String message = String.valueOf(failure.getMessage()).toLowerCase(Locale.ROOT);
-        if (message.contains("refused")) {
-            return "takes no TCP connection";
-        }
-        if (message.contains("timed out")) {
-            return "does not answer by TCP";
-        }
-        return message.contains("reset") || message.contains("broken pipe")
-                ? "closed the connection"
-                : String.valueOf(failure.getMessage());
+    private static String reason(Throwable failure) {
+        return switch (failure) {
+            case ConnectTimeoutException _ -> "does not answer by TCP";
+            case ConnectException _ -> "takes no TCP connection";
+            default -> String.valueOf(failure.getMessage());
+        };
     }
 
     public Future<?> close() {
