@@ -12,6 +12,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** A WebSocket that carries one JSON object in each message. */
 final class JsonSocket {
     private static final int MAX_QUEUED_BYTES = 256 << 10;
+    private static final int MAX_PASSED_BYTES = 128 << 10;
     private static final short POLICY_VIOLATION = 1008;
 
     /** One of the protocols that are spoken on such a socket. */
@@ -27,6 +28,8 @@ final class JsonSocket {
 
     private final ServerWebSocket socket;
     private boolean closing;
+    private long ownBytes;
+    private long passedBytes;
 
     JsonSocket(ServerWebSocket socket) {
         this.socket = socket;
@@ -86,14 +89,26 @@ final class JsonSocket {
         return value.asString();
     }
 
+    /** Answers the socket's own message. */
     void send(JsonNode message) {
         if (closing || socket.isClosed()) {
             return;
         }
-        if (socket.writeQueueFull()) {
+        if (ownBytes > MAX_QUEUED_BYTES) {
             close("this socket does not read its messages");
         } else {
-            socket.writeTextMessage(message.toString());
+            String text = message.toString();
+            ownBytes += text.length();
+            socket.writeTextMessage(text).onComplete(_ -> ownBytes -= text.length());
+        }
+    }
+
+    /** Sends what another peer has caused, or drops it. Closing a full socket for that would let any peer throw a slower one out. */
+    void pass(JsonNode message) {
+        if (!closing && !socket.isClosed() && passedBytes < MAX_PASSED_BYTES) {
+            String text = message.toString();
+            passedBytes += text.length();
+            socket.writeTextMessage(text).onComplete(_ -> passedBytes -= text.length());
         }
     }
 

@@ -1,5 +1,6 @@
 package shoal.verticles.tracker;
 
+import shoal.codec.member.Member;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.tracker.SignalRooms;
@@ -48,13 +49,13 @@ final class SignalProtocol implements JsonSocket.Protocol {
         if (receiver == null) {
             throw new MalformedException("peer " + to + " has not joined this model, or has left");
         }
-        receiver.send(typed("signal").put("from", member.peerId()).set("data", data));
+        receiver.pass(typed("signal").put("from", member.peerId()).set("data", data));
     }
 
     private void leave() {
         if (member != null) {
             ObjectNode left = typed("peer-left").put("peerId", member.peerId());
-            rooms.leave(member).forEach(other -> other.send(left));
+            rooms.leave(member).forEach(other -> other.pass(left));
             member = null;
         }
     }

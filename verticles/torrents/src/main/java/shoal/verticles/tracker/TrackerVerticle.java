@@ -36,6 +36,7 @@ import shoal.codec.tracker.TrackerQuery;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.tcp.Hangup;
 
 /** Serves HTTP announces and scrapes, WebTorrent's WebSockets and plain signalling on one port. It never carries a file's bytes. */
 public final class TrackerVerticle extends VerticleBase {
@@ -154,7 +155,7 @@ public final class TrackerVerticle extends VerticleBase {
         // Behind a reverse proxy, all clients come from loopback, so only the total limit applies there.
         String key = from.isLoopback() ? connection.remoteAddress().toString() : from.subscriber();
         if (connections.take(key)) {
-            connection.closeHandler(_ -> connections.release(key));
+            Hangup.watch(connection, () -> connections.release(key));
         } else {
             connection.close();
         }

@@ -123,25 +123,29 @@ final class WebTorrentProtocol implements JsonSocket.Protocol {
     }
 
     void tell(Tracker.Effect effect) {
-        socket.send(
-                switch (effect) {
-                    case Tracker.Announced announced ->
-                        about(announced.infoHash())
-                                .put("interval", settings.intervalSeconds())
-                                .put("min interval", settings.shortestIntervalSeconds())
-                                .put("complete", announced.counts().complete())
-                                .put("incomplete", announced.counts().incomplete());
-                    case Tracker.Offered(var _, Hash160 infoHash, Hash160 from, Tracker.Offer offer) ->
-                        described(about(infoHash), from, offer.id(), "offer", offer.sdp());
-                    case Tracker.Answered(var _, Tracker.Answer answer) ->
-                        described(about(answer.infoHash()), answer.peerId(), answer.offerId(), "answer", answer.sdp());
-                    case Tracker.Undelivered gone ->
-                        about(gone.infoHash()).put("warning message", "the peer in to_peer_id has left");
-                    case Tracker.Scraped scraped -> files(scraped);
-                    case Tracker.Refused(var _, Hash160 infoHash, String reason) ->
-                        (infoHash == null ? JsonSocket.object().put("action", "scrape") : about(infoHash))
-                                .put("failure reason", reason);
-                });
+        JsonNode message = switch (effect) {
+            case Tracker.Announced announced ->
+                about(announced.infoHash())
+                        .put("interval", settings.intervalSeconds())
+                        .put("min interval", settings.shortestIntervalSeconds())
+                        .put("complete", announced.counts().complete())
+                        .put("incomplete", announced.counts().incomplete());
+            case Tracker.Offered(var _, Hash160 infoHash, Hash160 from, Tracker.Offer offer) ->
+                described(about(infoHash), from, offer.id(), "offer", offer.sdp());
+            case Tracker.Answered(var _, Tracker.Answer answer) ->
+                described(about(answer.infoHash()), answer.peerId(), answer.offerId(), "answer", answer.sdp());
+            case Tracker.Undelivered gone ->
+                about(gone.infoHash()).put("warning message", "the peer in to_peer_id has left");
+            case Tracker.Scraped scraped -> files(scraped);
+            case Tracker.Refused(var _, Hash160 infoHash, String reason) ->
+                (infoHash == null ? JsonSocket.object().put("action", "scrape") : about(infoHash))
+                        .put("failure reason", reason);
+        };
+        if (effect instanceof Tracker.Offered || effect instanceof Tracker.Answered) {
+            socket.pass(message);
+        } else {
+            socket.send(message);
+        }
     }
 
     private static ObjectNode about(Hash160 infoHash) {

@@ -14,6 +14,7 @@ import io.vertx.core.http.WebSocketClient;
 import io.vertx.core.http.WebSocketConnectOptions;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -37,6 +38,9 @@ class TrackerVerticleTest {
     private static final WebSocketClient SOCKETS = VERTX.createWebSocketClient();
     private static final String HASH = "\u0000\u00ff\u0080 +hash-hash-hash-";
     private static final String ESCAPED_HASH = "%00%fF%80+%2Bhash-hash-hash-";
+    private static final String UPGRADE =
+            "GET / HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                    + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
     private static final String SDP = "v=0\r\ns=-\r\nm=application 9 UDP/DTLS/SCTP webrtc-datachannel\r\n";
 
     @AfterAll
@@ -361,5 +365,57 @@ class TrackerVerticleTest {
                                     .getMessage())
                     .contains("tracker.port"));
         }
+    }
+
+    @Test
+    void aWebSocketThatClosesGivesItsConnectionBack() throws IOException {
+        TrackerVerticle tracker = start("tracker.sockets=100");
+        for (int i = 0; i < 1_200; i++) { // It has 1,124 places for connections.
+            try (var socket = new Socket("127.0.0.1", tracker.port())) {
+                socket.setSoLinger(true, 0);
+                socket.getOutputStream().write(UPGRADE.getBytes(StandardCharsets.ISO_8859_1));
+                assertEquals('H', socket.getInputStream().read(), "connection " + i);
+            }
+        }
+    }
+
+    @Test
+    void aClientThatPingsAndNeverReadsIsHungUpOn() throws IOException {
+        String ping = "\u0089\u00fd\0\0\0\0" + "p".repeat(125);
+        byte[] some = ping.repeat(500).getBytes(StandardCharsets.ISO_8859_1);
+        try (var socket = new Socket()) {
+            socket.setReceiveBufferSize(4_096);
+            socket.connect(new InetSocketAddress("127.0.0.1", start().port()));
+            socket.getOutputStream().write(UPGRADE.getBytes(StandardCharsets.ISO_8859_1));
+            assertEquals('H', socket.getInputStream().read());
+            assertThrows(IOException.class, () -> {
+                for (long sent = 0; sent < 80 << 20; sent += some.length) { // The kernel's buffers hold less.
+                    socket.getOutputStream().write(some);
+                }
+            });
+        }
+    }
+
+    @Test
+    void aSlowPeerIsNotThrownOutForWhatOthersSendIt() throws InterruptedException {
+        TrackerVerticle tracker = start("tracker.messagesPerSecond=1000");
+        var slow = new Tab(tracker, "/signal");
+        var loud = new Tab(tracker, "/signal");
+        Map<String, String> join = Map.of("type", "join", "modelId", "m");
+        String to = slow.ask(join).path("peerId").asString();
+        loud.ask(join);
+        slow.socket.pause();
+        String signal = json(Map.of("type", "signal", "to", to, "data", "x".repeat(60_000)));
+        for (int i = 0; i < 700; i++) { // The kernel's buffers hold less.
+            await(loud.socket.writeTextMessage(signal));
+        }
+        loud.ask(join);
+        slow.socket.resume();
+        slow.send(join);
+        JsonNode next;
+        do {
+            next = slow.next();
+        } while (next.path("type").asString("").matches("signal|peer-left"));
+        assertEquals("joined", next.path("type").asString(""), next.toString());
     }
 }
