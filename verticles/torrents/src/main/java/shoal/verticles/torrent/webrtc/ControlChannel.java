@@ -105,6 +105,9 @@ final class ControlChannel {
             handle(Json.parse(StandardCharsets.UTF_8.decode(bytes).toString()), size);
         } catch (MalformedException violation) {
             end.accept(String.valueOf(violation.getMessage()));
+        } catch (RuntimeException fault) {
+            tabs.log.fault(taker, fault);
+            end.accept("it was dropped after a fault");
         }
     }
 

@@ -1,12 +1,12 @@
 package shoal.verticles.torrent.webrtc;
 
 import io.vertx.core.Future;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import shoal.codec.base.Hash160;
 import shoal.verticles.torrent.spi.Swarm;
@@ -15,6 +15,7 @@ import shoal.verticles.torrent.spi.Swarm;
 final class Mesh {
     private static final int MAX_OFFERS = 5;
     private static final int OFFER_ID_BYTES = 10;
+    private static final SecureRandom RANDOM = new SecureRandom();
 
     /** @param id 20 characters, as webtorrent wants it */
     record Offer(String id, String sdp) {}
@@ -35,7 +36,7 @@ final class Mesh {
         var made = new ArrayList<Future<Offer>>();
         for (int i = 0; i < count; i++) {
             var random = new byte[OFFER_ID_BYTES];
-            ThreadLocalRandom.current().nextBytes(random);
+            RANDOM.nextBytes(random);
             String id = HexFormat.of().formatHex(random);
             var link = new TabLink(tabs, swarm, true);
             offers.put(id, link);

@@ -25,6 +25,9 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
     /** The library cannot be told to stop receiving, so this bounds what waits for the event loop. */
     private static final long MAX_UNREAD = 32 << 20;
 
+    /** The same before anything reads the channel, which a peer can put off until the connection is given up. */
+    private static final long MAX_EARLY = 1 << 20;
+
     /** What a waiting message costs beside its bytes. */
     private static final int OVERHEAD = 128;
 
@@ -53,6 +56,9 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
     private final AtomicBoolean deliveryIsDue = new AtomicBoolean();
     private final AtomicLong unread = new AtomicLong();
     private volatile @Nullable RTCDataChannel channel;
+
+    private volatile long maxUnread = MAX_EARLY;
+    private volatile boolean overrun;
 
     // These belong to the verticle's context.
     private @Nullable Consumer<ByteBuffer> handler;
@@ -101,8 +107,9 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
     public void onMessage(RTCDataChannelBuffer message) {
         int cost = OVERHEAD + message.data.remaining();
         long before = unread.getAndAdd(cost);
-        if (before + cost > MAX_UNREAD) {
-            if (before <= MAX_UNREAD) {
+        if (overrun || before + cost > maxUnread) {
+            if (!overrun) {
+                overrun = true;
                 rtc.tell(() -> broken.accept("it sends faster than this machine reads"));
             }
             return;
@@ -117,6 +124,7 @@ final class NativeChannel implements Rtc.Channel, RTCDataChannelObserver {
     @Override
     public void onMessage(Consumer<ByteBuffer> taker) {
         handler = taker;
+        maxUnread = MAX_UNREAD;
         deliver();
     }
 

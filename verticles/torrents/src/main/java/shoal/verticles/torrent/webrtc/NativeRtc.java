@@ -11,17 +11,15 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.bridge.library.LibraryLoading;
 import shoal.verticles.config.IceServers;
+import shoal.verticles.torrent.spi.PeerLog;
 
 /**
  * WebRTC by webrtc-java. Its calls wait for its own threads, and its callbacks must not wait at all, so one thread of ours makes all
  * calls and owns the native objects.
  */
 final class NativeRtc implements Rtc {
-    private static final Logger LOG = LoggerFactory.getLogger(NativeRtc.class);
     private static final int MAX_MESSAGE = 256 << 10;
 
     final PeerConnectionFactory factory;
@@ -29,6 +27,7 @@ final class NativeRtc implements Rtc {
     /** The library sends a buffer's whole capacity, so each message is copied to a slice of this one. */
     final ByteBuffer staging = ByteBuffer.allocateDirect(MAX_MESSAGE);
 
+    private final PeerLog log = new PeerLog(NativeRtc.class);
     private final Context context;
     private final ScheduledExecutorService thread = new ScheduledThreadPoolExecutor(
             1, Thread.ofPlatform().daemon().name("webrtc").factory(), new ThreadPoolExecutor.DiscardPolicy());
@@ -59,7 +58,7 @@ final class NativeRtc implements Rtc {
                         task.run();
                     } catch (RuntimeException
                             | Error failure) { // The library throws plain Errors, and the executor would hide them.
-                        LOG.warn("a call of the WebRTC library failed: {}", failure.toString());
+                        log.warn("a call of the WebRTC library failed: {}", failure.toString());
                     }
                 },
                 millis,

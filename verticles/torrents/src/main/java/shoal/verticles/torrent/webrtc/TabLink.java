@@ -62,13 +62,15 @@ final class TabLink implements Rtc.Listener, ByteStream {
 
     Future<String> answer(Hash160 from, String offer) {
         return learn(from, offer)
-                .compose(_ -> connection.answer(offer))
+                .compose(_ -> connection.answer(Candidates.pruned(offer)))
                 .map(this::marked)
                 .onFailure(this::fail);
     }
 
     void accept(Hash160 from, String answer) {
-        learn(from, answer).compose(_ -> connection.accept(answer)).onFailure(this::fail);
+        learn(from, answer)
+                .compose(_ -> connection.accept(Candidates.pruned(answer)))
+                .onFailure(this::fail);
     }
 
     private Future<Void> learn(Hash160 from, String sdp) {

@@ -1,21 +1,20 @@
 package shoal.verticles.torrent.webrtc;
 
 import io.vertx.core.Vertx;
+import java.net.URI;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Throttle;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.spi.PeerLog;
 
 /** The WebRTC connections of all swarms, and the limits that they share. */
 final class Tabs {
-    private static final Logger LOG = LoggerFactory.getLogger(Tabs.class);
     private static final long TICK_MILLIS = 100;
 
     /** Each connection that is being set up holds sockets, and perhaps a place at a TURN server. */
@@ -24,6 +23,7 @@ final class Tabs {
     private static final int MAX_UNCONNECTED = 64;
     private static final int READ_BYTES = 256 << 10;
 
+    final PeerLog log = new PeerLog(Tabs.class);
     private final Vertx vertx;
     private final Rtc rtc;
     private final Profile profile;
@@ -47,7 +47,7 @@ final class Tabs {
     Rtc.Connection connect(TabLink link) {
         if (links.isEmpty()) {
             timer = vertx.setPeriodic(
-                    TICK_MILLIS, _ -> List.copyOf(links).forEach(each -> each.tick(MachineDriver.nowNanos())));
+                    TICK_MILLIS, _ -> log.forEach(links, each -> each.tick(MachineDriver.nowNanos())));
         }
         links.add(link);
         return rtc.connect(
@@ -72,6 +72,11 @@ final class Tabs {
                 MAX_OFFERS - links.stream().filter(TabLink::awaitsAnswer).count());
     }
 
+    /** Whether the user has named the tracker, and not only a link. */
+    boolean isChosen(URI tracker) {
+        return profile.torrent().trackerAddresses().contains(tracker);
+    }
+
     RelayBudget budget() {
         return budget;
     }
@@ -86,10 +91,10 @@ final class Tabs {
         return limits.bytesPerSecond() == 0 && limits.bytesPerSecondPerPeer() == 0 ? READ_BYTES : 0;
     }
 
-    /** Logs a line at most once a minute, since peers can cause it at will. */
+    /** Logs the same line at most once a minute. */
     void warn(String line) {
         if (warnings.allows(line, MachineDriver.nowNanos())) {
-            LOG.warn("{}", line);
+            log.warn("{}", line);
         }
     }
 

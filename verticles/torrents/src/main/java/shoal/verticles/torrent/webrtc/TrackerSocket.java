@@ -1,5 +1,7 @@
 package shoal.verticles.torrent.webrtc;
 
+import io.vertx.core.Context;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.WebSocket;
@@ -10,17 +12,18 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
 import shoal.codec.tracker.AnnounceEvent;
 import shoal.codec.tracker.SocketAnnouncer;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.torrent.spi.Hearsay;
 import shoal.verticles.torrent.spi.Swarm;
+import shoal.verticles.torrent.tcp.Hangup;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -29,7 +32,6 @@ import tools.jackson.databind.node.ObjectNode;
  * that are worth one, so a seeder of many files keeps no idle connections.
  */
 final class TrackerSocket {
-    private static final Logger LOG = LoggerFactory.getLogger(TrackerSocket.class);
     private static final Duration CONNECT = Duration.ofSeconds(10);
     private static final int MAX_OFFER_ID_LENGTH = 64;
     private static final int MAX_QUEUED_BYTES = 1 << 20;
@@ -48,6 +50,7 @@ final class TrackerSocket {
         }
     }
 
+    private final Context context;
     private final WebSocketClient client;
     private final URI address;
     private final Tabs tabs;
@@ -58,6 +61,7 @@ final class TrackerSocket {
     private String trouble = "";
 
     TrackerSocket(Vertx vertx, WebSocketClient client, URI address, Tabs tabs) {
+        context = vertx.getOrCreateContext();
         this.client = client;
         this.address = address;
         this.tabs = tabs;
@@ -146,7 +150,7 @@ final class TrackerSocket {
                 .setAllowOriginHeader(false)
                 .setConnectTimeout(CONNECT.toMillis())
                 .setTimeout(CONNECT.toMillis());
-        client.connect(options).onComplete((opened, failure) -> {
+        checkAddress(path).compose(_ -> client.connect(options)).onComplete((opened, failure) -> {
             if (own != attempt) {
                 if (failure == null) {
                     opened.close();
@@ -159,8 +163,20 @@ final class TrackerSocket {
         });
     }
 
+    private Future<Void> checkAddress(String path) {
+        return path.equals("/") && address.getRawQuery() == null || tabs.isChosen(address)
+                ? Future.succeededFuture()
+                : Future.fromCompletionStage(
+                                CompletableFuture.runAsync(
+                                        () -> Hearsay.requireTracker(address), Thread::startVirtualThread),
+                                context)
+                        .recover(failure ->
+                                Future.failedFuture(Objects.requireNonNullElse(failure.getCause(), failure)));
+    }
+
     private void listen(WebSocket opened, int own) {
         socket = opened;
+        Hangup.watch(opened);
         opened.setWriteQueueMaxSize(MAX_QUEUED_BYTES);
         opened.textMessageHandler(this::receive);
         opened.binaryMessageHandler(bytes -> receive(bytes.toString()));
@@ -172,7 +188,7 @@ final class TrackerSocket {
             }
         });
         if (!trouble.isEmpty()) {
-            LOG.info("tracker {} answers again", shown(address));
+            tabs.log.info("tracker {} answers again", shown(address));
         }
         trouble = "";
         driver.feed(new SocketAnnouncer.Opened<>());
@@ -186,7 +202,8 @@ final class TrackerSocket {
 
     private void note(String reason) {
         if (trouble.isEmpty()) {
-            LOG.warn("tracker {} {}. It is tried again, and tabs that are connected stay so.", shown(address), reason);
+            tabs.log.warn(
+                    "tracker {} {}. It is tried again, and tabs that are connected stay so.", shown(address), reason);
         }
         trouble = reason;
     }
