@@ -57,6 +57,7 @@
     <hazelcast.version>5.6.0</hazelcast.version>
     <jackson.version>3.1.5</jackson.version>
     <jackson2.version>2.21.8</jackson2.version>
+    <jazzer.version>0.30.0</jazzer.version>
     <jmdns.version>3.6.5</jmdns.version>
     <jmh.version>1.37</jmh.version>
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
@@ -375,6 +376,16 @@
         <groupId>ch.qos.logback</groupId>
         <artifactId>logback-classic</artifactId>
         <version>${logback.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.code-intelligence</groupId>
+        <artifactId>jazzer</artifactId>
+        <version>${jazzer.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.code-intelligence</groupId>
+        <artifactId>jazzer-api</artifactId>
+        <version>${jazzer.version}</version>
       </dependency>
       <dependency>
         <groupId>com.tngtech.archunit</groupId>

@@ -33,6 +33,21 @@
             </manifestEntries>
           </archive>
         </configuration>
+        <executions>
+          <!-- The fuzzer's seeds are the samples of these tests. -->
+          <execution>
+            <id>test-fixtures</id>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <skip>false</skip>
+              <includes>
+                <include>shoal/**</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

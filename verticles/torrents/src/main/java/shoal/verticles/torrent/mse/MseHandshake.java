@@ -176,7 +176,7 @@ final class MseHandshake {
         }
     }
 
-    private static Cipher rc4(byte[] key) {
+    static Cipher rc4(byte[] key) {
         try {
             @SuppressWarnings("InsecureCryptoUsage") // The protocol has no other cipher.
             Cipher cipher = Cipher.getInstance("ARCFOUR");
@@ -193,7 +193,7 @@ final class MseHandshake {
                 && Arrays.equals(all.array(), at, at + wanted.length, wanted, 0, wanted.length);
     }
 
-    private static byte[] hash(String label, byte[]... parts) {
+    static byte[] hash(String label, byte[]... parts) {
         MessageDigest digest = Hash160.sha1Digest();
         digest.update(label.getBytes(StandardCharsets.US_ASCII));
         for (byte[] part : parts) {

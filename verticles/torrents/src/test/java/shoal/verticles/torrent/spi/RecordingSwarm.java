@@ -4,25 +4,33 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.net.URI;
+import java.nio.ByteBuffer;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
+import shoal.codec.metainfo.Metainfo;
 
-/** A swarm without a file, which notes the peers that a discovery finds. */
+/** A swarm that notes the peers that a discovery finds. */
 public final class RecordingSwarm implements Swarm {
     private final Hash160 infoHash;
     private final int port;
     private final List<URI> trackers;
     private final BlockingQueue<Endpoint> found = new LinkedBlockingQueue<>();
     private volatile boolean isPublic = true;
+    private @Nullable SharedFile file;
 
     public RecordingSwarm(String name, int port, String... trackers) {
         infoHash = Hash160.ofLatin1((name + "\u00ff".repeat(20)).substring(0, 20));
@@ -103,11 +111,43 @@ public final class RecordingSwarm implements Swarm {
 
     @Override
     public void connected(ByteStream stream, boolean initiator) {
-        throw new AssertionError("these discoveries set up no streams");
+        stream.onBytes(_ -> {});
     }
 
     @Override
     public @Nullable SharedFile file() {
-        return null;
+        return file;
+    }
+
+    /** Gives it a whole file, whose uploads wait for their turn for ever. */
+    public RecordingSwarm sharing(Metainfo metainfo) {
+        file = new SharedFile() {
+            @Override
+            public Metainfo metainfo() {
+                return metainfo;
+            }
+
+            @Override
+            public BitSet verified() {
+                var all = new BitSet();
+                all.set(0, metainfo.pieces().count());
+                return all;
+            }
+
+            @Override
+            public Runnable onVerified(IntConsumer listener) {
+                return () -> {};
+            }
+
+            @Override
+            public Future<Void> upload(String taker, long offset, int size, Function<ByteBuffer, Future<Void>> send) {
+                Objects.checkFromIndexSize(offset, size, metainfo.length());
+                return Promise.<Void>promise().future();
+            }
+
+            @Override
+            public void left(String taker) {}
+        };
+        return this;
     }
 }
