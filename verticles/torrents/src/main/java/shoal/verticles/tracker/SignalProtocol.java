@@ -1,6 +1,5 @@
 package shoal.verticles.tracker;
 
-import shoal.codec.member.Member;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.tracker.SignalRooms;

@@ -44,11 +44,15 @@ public final class Loop {
     public static void run(Runnable task) {
         var done = new CompletableFuture<Void>();
         CONTEXT.runOnContext(_ -> {
+            // The worker waits for the task, or it would be chance whether a result is there before its listener.
+            var ended = new CompletableFuture<Void>();
+            CONTEXT.executeBlocking(ended::join, false);
             try {
                 task.run();
             } catch (RuntimeException | Error thrown) {
                 UNHANDLED.add(thrown);
             }
+            ended.complete(null);
             CONTEXT.executeBlocking(() -> null, false).onComplete(_ -> CONTEXT.runOnContext(_ -> done.complete(null)));
         });
         done.join();
