@@ -48,13 +48,13 @@ final class SignalProtocol implements JsonSocket.Protocol {
         if (receiver == null) {
             throw new MalformedException("peer " + to + " has not joined this model, or has left");
         }
-        receiver.send(typed("signal").put("from", member.peerId()).set("data", data));
+        receiver.pass(typed("signal").put("from", member.peerId()).set("data", data));
     }
 
     private void leave() {
         if (member != null) {
             ObjectNode left = typed("peer-left").put("peerId", member.peerId());
-            rooms.leave(member).forEach(other -> other.send(left));
+            rooms.leave(member).forEach(other -> other.pass(left));
             member = null;
         }
     }
