@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributes;
@@ -12,6 +13,7 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +30,7 @@ public final class LocalSecret {
     private static final Logger LOG = LoggerFactory.getLogger(LocalSecret.class);
     private static final String IN_HOME = ".shoal/local.secret";
     private static final int SIZE_BYTES = 32;
-    private static final LocalSecret OF_USER =
-            new LocalSecret(Home.ofUser(), Path.of(System.getProperty("java.io.tmpdir")));
+    private static final LocalSecret OF_USER = new LocalSecret(home(), Path.of(System.getProperty("java.io.tmpdir")));
 
     private final List<Place> places = new ArrayList<>();
     private volatile @Nullable ClusterSecret secret;
@@ -47,6 +48,15 @@ public final class LocalSecret {
 
     public static LocalSecret ofUser() {
         return OF_USER;
+    }
+
+    /** A home whose name the locale cannot encode must not keep a process from using QUIC. */
+    private static Home home() {
+        try {
+            return Home.ofUser();
+        } catch (InvalidPathException unnameable) {
+            return new Home(null);
+        }
     }
 
     /** The JDK reports "?" for a user id that has no account. */
@@ -149,7 +159,7 @@ public final class LocalSecret {
     /** False if the place cannot be written. */
     private static boolean make(Path file) {
         try {
-            Path directory = file.toAbsolutePath().getParent();
+            Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
             if (!Files.isDirectory(directory)) {
                 try {
                     Files.createDirectory(directory); // A home that is missing is not ours to make.
