@@ -141,7 +141,12 @@ final class PieceTransfer {
         wantedBytes = pieces.sizeIn(shape);
         Download begun = new Download(shape, pieces, verified, settings, limit, new SplittableRandom());
         download = begun;
-        driver = new MachineDriver<>(vertx, begun, new Input.Tick(), this::carryOut);
+        driver = new MachineDriver<>(
+                vertx,
+                begun,
+                new Input.Tick(),
+                this::carryOut,
+                (_, fault) -> listener.failed("this program failed with " + fault, begun.missing()));
         joined.forEach((key, source) -> feed(new Input.PeerJoined(
                 key, source.sourceClass(), Bitfield.of(holdings.getOrDefault(key, new BitSet()), shape.count()))));
         first.forEach(this::feed);
