@@ -141,7 +141,12 @@ class AuditedSwarmTest {
             String liar = start(swarm, "audit.percent=100", OFTEN).getLast();
             swarm.start(Role.COORDINATOR, "standby", "coordinator.standby=true");
             swarm.log.awaitLine("stands by for coordinator .*");
-            lies.put(liar, logits -> logits.setAtIndex(ValueLayout.JAVA_FLOAT_UNALIGNED, 300, 1000f));
+            lies.put(liar, output -> {
+                // By its measured speed, the node may also have the first layers, whose rows are shorter than logits.
+                if (output.byteSize() > 300 * Float.BYTES) {
+                    output.setAtIndex(ValueLayout.JAVA_FLOAT_UNALIGNED, 300, 1000f);
+                }
+            });
             var wrong = assertThrows(PeerRefusedException.class, () -> swarm.assertAnswers(40, WARM, () -> {}));
             assertTrue(wrong.getMessage().contains("wrong from its token 1 on"), wrong::getMessage);
             swarm.assertAnswers(40, WARM, () -> {});
@@ -314,7 +319,7 @@ class AuditedSwarmTest {
         return count;
     }
 
-    /** Two nodes that compute and a spare. Returns the two in the order of their layers. */
+    /** Two nodes that compute and a spare. Returns the node of each stage; one of the two may have both ends. */
     private List<String> start(SmallSwarm swarm, String... keys) throws Exception {
         node(swarm, "one", SmallSwarm.FIVE_LAYERS);
         node(swarm, "other", SmallSwarm.FIVE_LAYERS);
