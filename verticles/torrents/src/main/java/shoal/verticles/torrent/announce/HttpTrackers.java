@@ -76,7 +76,11 @@ final class HttpTrackers implements TrackerTransport {
 
     /** A name with addresses on both sides of the router counts as the internet's. */
     private static AnnounceReply believed(AnnounceReply reply, URI url) {
-        List<PeerAddress> addresses = Hearsay.resolve(url.getHost(), 1);
+        // Behind a proxy the lookup would tell the local name server of the tracker, so it is made only where it
+        // decides something.
+        boolean matters = reply instanceof AnnounceReply.Peers named
+                && named.peers().stream().map(Hearsay::literal).anyMatch(peer -> peer == null || peer.isLocal());
+        List<PeerAddress> addresses = matters ? Hearsay.resolve(url.getHost(), 1) : List.of();
         boolean isLocal = !addresses.isEmpty() && addresses.stream().allMatch(PeerAddress::isLocal);
         return TrackerTransport.believed(reply, isLocal ? addresses.getFirst() : Hearsay.INTERNET);
     }
