@@ -115,7 +115,8 @@ class FuzzTest {
                 "-timeout=" + HANG_SECONDS,
                 "-reload=0"));
         if (SECONDS > 0) {
-            command.addAll(List.of("-max_total_time=" + SECONDS, "--disabled_hooks=" + UNUSED_DETECTORS));
+            command.addAll(
+                    List.of("-max_total_time=" + SECONDS, "-len_control=0", "--disabled_hooks=" + UNUSED_DETECTORS));
         } else {
             // Only what repeats may steer the mutations, and compared values hold clock times.
             command.addAll(List.of(
