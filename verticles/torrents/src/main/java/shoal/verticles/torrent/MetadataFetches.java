@@ -115,6 +115,10 @@ final class MetadataFetches {
         layers.remove(root);
     }
 
+    void tick(long nowNanos) {
+        all().forEach(fetch -> fetch.tick(nowNanos));
+    }
+
     void askOn() {
         all().forEach(OnePeerFetch::askOn);
     }

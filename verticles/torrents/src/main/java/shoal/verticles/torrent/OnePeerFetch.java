@@ -19,6 +19,8 @@ import shoal.verticles.driver.MachineDriver;
 final class OnePeerFetch {
     private static final int WINDOW = 16;
     private static final long STALL_NANOS = 5_000_000_000L;
+    private static final long FIRST_TURN_NANOS = 20_000_000_000L;
+    private static final long LONGEST_TURN_NANOS = 640_000_000_000L;
     private static final long PAUSE_NANOS = 5_000_000_000L;
     private static final long BAN_NANOS = 600_000_000_000L;
 
@@ -44,6 +46,8 @@ final class OnePeerFetch {
     private int count;
     private int asked;
     private long heardNanos;
+    private long begunNanos;
+    private long turnNanos = FIRST_TURN_NANOS;
 
     OnePeerFetch(TorrentSwarm swarm, Subject subject) {
         this.swarm = swarm;
@@ -56,6 +60,19 @@ final class OnePeerFetch {
 
     boolean isBusy() {
         return peer != null;
+    }
+
+    /** A peer that trickles could keep the others waiting for most of an hour. The turns double, so a slow line finishes too. */
+    void tick(long nowNanos) {
+        PeerSession slow = peer;
+        if (slow != null
+                && nowNanos - begunNanos > turnNanos
+                && swarm.connections.sessions().stream()
+                        .anyMatch(other -> other != slow && subject.chunkCount(other) > 0)) {
+            turnNanos = Math.min(2 * turnNanos, LONGEST_TURN_NANOS);
+            giveUp(slow);
+        }
+        askOn();
     }
 
     /** Moves to the next peer if none is being asked, or the current one has stalled. */
@@ -76,6 +93,7 @@ final class OnePeerFetch {
                     count = subject.chunkCount(chosen);
                     asked = 0;
                     heardNanos = now;
+                    begunNanos = now;
                     ask(chosen);
                 });
     }

@@ -45,6 +45,9 @@ final class TorrentNetwork {
     /** One host may use all connections while no other wants them, but can count on only one of so many. */
     private static final int SHARES = 8;
 
+    /** Tabs hide their addresses, so all of them count as one host, whose share is a half. */
+    private static final String TABS = "";
+
     final Vertx vertx;
     final Profile profile;
     final Hash160 peerId = newPeerId();
@@ -179,37 +182,38 @@ final class TorrentNetwork {
     }
 
     int room() {
-        int surplus = callers.values().stream()
-                .mapToInt(ofHost -> Math.max(0, ofHost.size() - share()))
-                .sum();
+        int surplus = callers.keySet().stream().mapToInt(this::surplus).sum();
         return Math.max(0, profile.torrent().connections() - wires.size() + surplus - dialling);
     }
 
-    private int share() {
-        return Math.max(1, profile.torrent().connections() / SHARES);
+    private int surplus(String host) {
+        int share = Math.max(1, profile.torrent().connections() / (host.equals(TABS) ? 2 : SHARES));
+        return callers.get(host) instanceof Set<PeerWire> ofHost ? Math.max(0, ofHost.size() - share) : 0;
     }
 
-    /** Closes an idle wire, or else one of the host that is furthest beyond its share. @param held by the newcomer's host */
-    private void makeRoom(int held) {
+    /** Closes an idle wire, or else the newest of the host that is furthest beyond its share, if that is further than the newcomer's. */
+    private void makeRoom(@Nullable String newcomer) {
         long now = MachineDriver.nowNanos();
+        int own = newcomer == null ? 0 : surplus(newcomer);
         wires.stream()
                 .filter(wire -> wire.isIdle(now))
                 .findFirst()
                 .ifPresentOrElse(
                         idle -> idle.close("was idle, and another peer needs the connection"),
-                        () -> callers.values().stream()
-                                .filter(ofHost -> ofHost.size() > Math.max(share(), held + 1))
-                                .max(Comparator.comparingInt(Set::size))
-                                .ifPresent(ofHost -> ofHost.getLast()
+                        () -> callers.entrySet().stream()
+                                .filter(host -> surplus(host.getKey()) > own)
+                                .max(Comparator.comparingInt(host -> surplus(host.getKey())))
+                                .ifPresent(host -> host.getValue()
+                                        .getLast()
                                         .close("had more than its share, and another peer needs the connection")));
     }
 
     /** Starts a wire on the stream, or closes it if no connection can be spared. */
     @Nullable PeerWire open(ByteStream stream, @Nullable Endpoint dialled, PeerWire.Owner owner) {
         var wire = new PeerWire(this, stream, dialled, owner);
-        String host = dialled == null && wire.remote != null ? wire.remote.subscriber() : null;
+        String host = dialled != null ? null : wire.remote == null ? TABS : wire.remote.subscriber();
         if (wires.size() >= profile.torrent().connections()) {
-            makeRoom(callers.get(host) instanceof Set<PeerWire> ofHost ? ofHost.size() : 0);
+            makeRoom(host);
         }
         if (wires.size() >= profile.torrent().connections()) {
             stream.close("all " + wires.size() + " connections of torrent.connections are in use");

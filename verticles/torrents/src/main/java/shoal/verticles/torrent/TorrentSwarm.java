@@ -267,7 +267,7 @@ final class TorrentSwarm {
 
     void tick(long nowNanos) {
         connections.dial();
-        metadata.askOn();
+        metadata.tick(nowNanos);
         List<PeerSession> sessions = connections.sessions();
         network.log.forEach(sessions, session -> session.tick(nowNanos));
         tellIfWhole();

@@ -44,6 +44,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.ForeignSources;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.ShardStore;
@@ -284,6 +285,41 @@ class StrangersTest {
             MemoryStream next = silent("192.0.2.2");
             network.tick(Long.MAX_VALUE / 2);
             assertTrue(next.isClosed(), "it has sent no handshake");
+        });
+    }
+
+    @Test
+    void tabsKeepHalfOfTheConnectionsWhenOthersWantThem() throws Exception {
+        inSwarm(4, () -> {
+            List<MemoryStream> tabs =
+                    Stream.generate(() -> new MemoryStream(null)).limit(4).toList();
+            tabs.forEach(tab -> swarm.connections.begin(tab, null, link.v1Hash(), false));
+            assertEquals(
+                    List.of(false, false, true),
+                    Stream.of("192.0.2.1", "192.0.2.2", "192.0.2.3")
+                            .map(host -> silent(host).isClosed())
+                            .toList());
+            assertEquals(2, tabs.stream().filter(MemoryStream::isClosed).count());
+        });
+    }
+
+    @Test
+    void aPeerThatTricklesTheMetadataLosesItsTurn() throws Exception {
+        inSwarm(16, () -> {
+            swarm = new TorrentSwarm(TorrentLink.parseMagnet(link.toMagnet()), network, swarm.files, Map.of());
+            swarm.metadata.info();
+            PeerMessage offer = new ExtensionHandshake(1, 0, TorrentInfo.MAX_BYTES, 0, 0, "").toMessage();
+            say(greeted("192.0.2.1"), offer);
+            MemoryStream next = greeted("192.0.2.2");
+            say(next, offer);
+            next.written.clear();
+            swarm.tick(MachineDriver.nowNanos() + 21_000_000_000L);
+            say(next); // A read sends what waits.
+            assertEquals(1, next.written.size());
+            assertTrue(StandardCharsets.ISO_8859_1
+                    .decode(next.written.getFirst())
+                    .toString()
+                    .contains("msg_typei0e"));
         });
     }
 }
