@@ -743,7 +743,7 @@ final class Fetch implements Sources.Listener {
         }
 
         @Override
-        public void notStored(String cause, Bitfield missing) {
+        public void failed(String cause, Bitfield missing) {
             failAfterAsking(cause + ". Missing: " + missing, ".");
         }
     }

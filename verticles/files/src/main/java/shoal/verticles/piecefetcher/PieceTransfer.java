@@ -67,8 +67,8 @@ final class PieceTransfer {
         /** No source gives what is missing, which the cause names. */
         void stalled(String cause);
 
-        /** The store has refused a piece. The cause has the remedy. */
-        void notStored(String cause, Bitfield missing);
+        /** This machine cannot go on, as when its disk is full. The cause has the remedy. */
+        void failed(String cause, Bitfield missing);
     }
 
     private final Vertx vertx;
@@ -336,7 +336,7 @@ final class PieceTransfer {
             case Effect.Finished _ -> listener.finished();
             case Effect.Failed(Bitfield missing, String cause) -> {
                 if (storageFailed) {
-                    listener.notStored(cause, missing);
+                    listener.failed(cause, missing);
                 } else {
                     listener.stalled(cause);
                 }
