@@ -138,9 +138,10 @@ class AuditedSwarmTest {
     @Tag("slow")
     void aBarOutlastsRestartsReachesTheStandbyAndEndsWithItsFile() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            String liar = start(swarm, "audit.percent=100", OFTEN).getLast();
+            start(swarm, "audit.percent=100", OFTEN);
             swarm.start(Role.COORDINATOR, "standby", "coordinator.standby=true");
             swarm.log.awaitLine("stands by for coordinator .*");
+            String liar = stages(swarm).getLast(); // Layers may have moved while the standby started.
             lies.put(liar, output -> {
                 // By its measured speed, the node may also have the first layers, whose rows are shorter than logits.
                 if (output.byteSize() > 300 * Float.BYTES) {
