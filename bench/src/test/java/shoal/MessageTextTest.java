@@ -32,20 +32,20 @@ class MessageTextTest {
     private static final String SEARCH =
             "\\s*\\.(?:(?:contains|startsWith|endsWith|matches|indexOf)\\((?!\"\\.\"\\))|equals(?:IgnoreCase)?\\((?:\"|[\\w.]*[A-Z_]{3}\\)))";
 
-    /** The classes that read messages, and why they may. None but the first changes more than the words that a user sees. */
+    /** The classes that read messages, and why they may. Only the first, and the last in whether to try again, change more than the words that a user sees. */
     private static final Map<String, String> ALLOWED = Map.ofEntries(
             Map.entry("UncodedFailures", "gives codes to the failures of old peers"),
             Map.entry("MalformedException", "keeps an inner message's lines"),
             Map.entry("Gguf", "avoids naming a key twice"),
             Map.entry("LocalModel", "avoids naming a file twice"),
             Map.entry("LocalBackend", "avoids naming a file twice"),
-            Map.entry("Fetch", "avoids saying a name or a remedy twice"),
+            Map.entry("Fetch", "avoids naming a file twice"),
             Map.entry("QuicEndpoint", "strips Netty's internals"),
             Map.entry("JsonFault", "Jackson has no code for a bad escape"),
             Map.entry("Output", "Java has no type for a broken pipe"),
             Map.entry("WebRtcDiscovery", "only the loader's text names the missing library"),
             Map.entry("ReportingExporter", "only the exporter's log line has the HTTP status"),
-            Map.entry("Proxies", "only Netty's text has the proxy's status"));
+            Map.entry("Proxies", "only the JDK's text has the proxy's status"));
 
     static boolean searchesMessage(String source) {
         var texts = new StringBuilder(MESSAGE);
