@@ -25,6 +25,7 @@ public final class PeerList {
     private static final class Entry {
         boolean named;
         boolean busy;
+        boolean utpFirst;
         int failures;
         long dueNanos = Long.MIN_VALUE;
         String status = "not tried yet";
@@ -43,6 +44,17 @@ public final class PeerList {
             return;
         }
         entries.computeIfAbsent(address, _ -> new Entry()).named |= named;
+    }
+
+    /** Whether uTP is tried before TCP. */
+    public boolean isUtpFirst(Endpoint address) {
+        return entries.get(address) instanceof Entry entry && entry.utpFirst;
+    }
+
+    public void setUtpFirst(Endpoint address, boolean utpFirst) {
+        if (entries.get(address) instanceof Entry entry) {
+            entry.utpFirst = utpFirst;
+        }
     }
 
     public boolean knows(Endpoint address) {

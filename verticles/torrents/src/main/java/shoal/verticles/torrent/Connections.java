@@ -55,7 +55,7 @@ final class Connections {
         for (Endpoint address :
                 addresses.take(most, MachineDriver.nowNanos() - (swarm.isWhole() ? SEEDING_PAUSE_NANOS : 0))) {
             dialling++;
-            network.dial(address).onComplete(result -> {
+            network.dial(address, addresses.isUtpFirst(address)).onComplete(result -> {
                 dialling--;
                 if (result.succeeded()) {
                     begin(result.result(), address, swarm.link().wireHashes().getFirst(), true);
@@ -78,7 +78,12 @@ final class Connections {
         }
         wire.closed().onSuccess(why -> {
             if (!wire.isAdmitted()) {
-                upgradeRefused |= dialled != null && wire.wasHungUpOn();
+                if (dialled != null && wire.wasHungUpOn()) {
+                    // libtorrent with TCP switched off takes the connection and hangs up. Withdrawing the offer of v2
+                    // is tried first.
+                    addresses.setUtpFirst(dialled, upgradeRefused && stream.transport() == ByteStream.Transport.TCP);
+                    upgradeRefused = true;
+                }
                 ended(dialled, wire.wasHungUpOn() ? why + " before the handshake" : why, null);
             }
         });

@@ -172,10 +172,11 @@ final class TorrentNetwork {
     }
 
     /** Fails with the first transport's reason. */
-    Future<ByteStream> dial(Endpoint peer) {
+    Future<ByteStream> dial(Endpoint peer, boolean utpFirst) {
         dialling++;
-        Future<ByteStream> attempt = dialers.getFirst().dial(peer);
-        for (Dialer next : dialers.subList(1, dialers.size())) {
+        List<Dialer> order = utpFirst ? dialers.reversed() : dialers;
+        Future<ByteStream> attempt = order.getFirst().dial(peer);
+        for (Dialer next : order.subList(1, order.size())) {
             attempt = attempt.recover(first -> next.dial(peer).recover(_ -> Future.failedFuture(first)));
         }
         return attempt.andThen(_ -> dialling--);
