@@ -306,7 +306,7 @@ class HouseTest {
         may("verticles.torrent", "verticles.torrent.announce", "verticles.torrent.mainline");
         may("verticles.torrent", "verticles.torrent.udp", "verticles.torrent.utp", "verticles.torrent.mse");
         may("verticles.wake", "verticles.lan", "codec.wake");
-        may("verticles.torrent.udp", "verticles.torrent.spi", "codec.base");
+        may("verticles.torrent.udp", "verticles.driver", "codec.base");
         may("verticles.torrent.webrtc", "verticles.torrent.tcp");
         may("verticles.tracker", "verticles.torrent.tcp");
         may("verticles.torrent.mse", "verticles.torrent.spi", "codec.base");

@@ -11,8 +11,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
@@ -29,6 +27,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.PeerLog;
 import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.store.ShardStore;
@@ -39,7 +38,6 @@ import shoal.verticles.store.ShardStore;
  * workers.
  */
 final class PieceTransfer {
-    private static final Logger LOG = LoggerFactory.getLogger(PieceTransfer.class);
 
     /** Hashing is fastest with many blocks in one call, and one batch is what another worker may wait for. */
     private static final int BATCH_PIECES = 16;
@@ -103,6 +101,7 @@ final class PieceTransfer {
     private final BitSet counted = new BitSet();
     private long localBytes;
     private long wantedBytes;
+    private final PeerLog log = new PeerLog(PieceTransfer.class);
     private boolean tells;
     private boolean storageFailed;
 
@@ -434,7 +433,7 @@ final class PieceTransfer {
             case UNASKED_DATA -> "it sends pieces that were not requested";
             case STALLED -> "it owes pieces and does not send them";
         };
-        LOG.warn("[TORRENT] dropped {}: {}", source, why);
+        log.warn("[TORRENT] dropped {}: {}", source, why);
         source.nextTryNanos = untilNanos;
         listener.drop(source, why);
     }

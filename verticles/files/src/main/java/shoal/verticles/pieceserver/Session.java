@@ -9,14 +9,13 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
+import shoal.verticles.driver.PeerLog;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -24,7 +23,6 @@ import shoal.verticles.peer.FrameStream;
  * comes. It runs on the verticle's context.
  */
 final class Session {
-    private static final Logger LOG = LoggerFactory.getLogger(Session.class);
     /**
      * The most answers, refusals and announcements that may wait for the transport. A peer that never reads is dropped
      * at this limit.
@@ -36,6 +34,7 @@ final class Session {
     private final FrameStream stream;
     private final PeerKey key;
     private final Catalog catalog;
+    private final PeerLog log;
     private final Map<Seeded, BitSet> news = new HashMap<>();
     private Future<Void> lastAnswer = Future.succeededFuture();
     /** The file that the peer follows, from the moment its bitfield is sent. */
@@ -45,7 +44,8 @@ final class Session {
     private boolean deaf;
     private boolean closed;
 
-    Session(FrameStream stream, PeerKey key, Catalog catalog) {
+    Session(FrameStream stream, PeerKey key, Catalog catalog, PeerLog log) {
+        this.log = log;
         this.stream = stream;
         this.key = key;
         this.catalog = catalog;
@@ -77,7 +77,7 @@ final class Session {
                 case Frame.CancelRequest cancel -> withdrawn.accept(this, cancel);
                 case Frame.Have have -> told.accept(this, have);
                 default -> {
-                    LOG.warn("{} sent {}, which is no question", stream.peer(), frame.type());
+                    log.warn("{} sent {}, which is no question", stream.peer(), frame.type());
                     stream.refuse(ErrorCode.MALFORMED, frame.type() + " is no question");
                     stream.reset();
                 }
@@ -99,7 +99,7 @@ final class Session {
     }
 
     void leaveUnread() {
-        LOG.warn("{} asks and does not read; its stream is closed", stream.peer());
+        log.warn("{} asks and does not read; its stream is closed", stream.peer());
         deaf = true;
         leave();
     }

@@ -28,6 +28,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.PeerLog;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 
@@ -45,6 +46,7 @@ final class Uploads {
     private final Context vertxContext;
     private final JoinedSets files;
     private final Catalog catalog;
+    private final PeerLog peerLog = new PeerLog(Uploads.class);
 
     /** The files that have had their warning. Requests that were under way would each repeat it. */
     private final Set<Hash256> unreadable = new HashSet<>();
@@ -166,7 +168,7 @@ final class Uploads {
             return;
         }
         requester.streams++;
-        var session = new Session(stream, requester.key, catalog);
+        var session = new Session(stream, requester.key, catalog, peerLog);
         sessions.add(session);
         stream.onClose(() -> {
             long now = MachineDriver.nowNanos();

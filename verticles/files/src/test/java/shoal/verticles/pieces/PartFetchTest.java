@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -31,7 +32,9 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.EditedModel;
@@ -81,6 +84,23 @@ class PartFetchTest {
     private Local.FileFetched fetch(Peer to, Local.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
         return await(to.bus.ask(Addresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
+    }
+
+    @Test
+    void aPeerThatTalksNonsenseCannotFillTheLog() {
+        Peer seeder = seeder();
+        var connection = await(peer("stranger", Role.NODE).endpoint.connect(seeder.contact()));
+        try (var log = new CapturedLog()) {
+            for (int i = 0; i < 40; i++) {
+                await(connection
+                        .ask(StreamKind.PIECES, new Frame.FileList(List.of()), Duration.ofSeconds(20))
+                        .otherwiseEmpty());
+            }
+            long lines = log.rest().stream()
+                    .filter(line -> line.contains("no question"))
+                    .count();
+            assertTrue(lines > 0 && lines < 25, lines + " lines");
+        }
     }
 
     private static Local.Part layers(int first, int last) {

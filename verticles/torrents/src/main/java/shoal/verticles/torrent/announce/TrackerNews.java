@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
 import shoal.codec.base.Bounds;
-import shoal.verticles.torrent.spi.PeerLog;
+import shoal.verticles.driver.PeerLog;
 
 /** Logs what happens to trackers once, however many torrents name them, and keeps passkeys out of it. */
 final class TrackerNews {

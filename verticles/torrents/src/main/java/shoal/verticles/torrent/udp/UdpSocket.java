@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
-import shoal.verticles.torrent.spi.PeerLog;
+import shoal.verticles.driver.PeerLog;
 
 /**
  * A non-blocking UDP socket that is read and written on one context; a thread of its own only waits for it to become

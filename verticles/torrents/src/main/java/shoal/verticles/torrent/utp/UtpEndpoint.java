@@ -19,9 +19,9 @@ import shoal.codec.base.Throttle;
 import shoal.codec.utp.UtpConnection;
 import shoal.codec.utp.UtpPacket;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.PeerLog;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
-import shoal.verticles.torrent.spi.PeerLog;
 import shoal.verticles.torrent.udp.UdpSocket;
 
 /** All uTP connections on one socket: it dials, accepts, and gives each datagram to its connection. */

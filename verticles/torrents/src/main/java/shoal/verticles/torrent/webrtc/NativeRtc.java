@@ -13,7 +13,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import shoal.bridge.library.LibraryLoading;
 import shoal.verticles.config.IceServers;
-import shoal.verticles.torrent.spi.PeerLog;
+import shoal.verticles.driver.PeerLog;
 
 /**
  * WebRTC by webrtc-java. Its calls wait for its own threads, and its callbacks must not wait at all, so one thread of ours makes all

@@ -11,7 +11,7 @@ import shoal.codec.base.Throttle;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.torrent.spi.PeerLog;
+import shoal.verticles.driver.PeerLog;
 
 /** The WebRTC connections of all swarms, and the limits that they share. */
 final class Tabs {

@@ -1,4 +1,4 @@
-package shoal.verticles.torrent.spi;
+package shoal.verticles.driver;
 
 import java.util.Collection;
 import java.util.List;
