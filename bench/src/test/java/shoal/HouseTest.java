@@ -248,7 +248,8 @@ class HouseTest {
         for (String user : List.of("piecefetcher", "shardloader", "group", "holders")) {
             may("verticles." + user, "verticles.parts");
         }
-        may("verticles.scrub", "codec.swarm");
+        may("verticles.scrub", "codec.metainfo");
+        may("verticles.inferencestage", "codec.metainfo");
         may("verticles.driver", "codec.base");
         may("verticles.web", "verticles.config", "codec.base");
         may(
