@@ -28,29 +28,19 @@ record EarlierVersion(Path checkout) {
                     run(Program.REPOSITORY, log, "git", "archive", "--output", archive.toString(), revision) == 0,
                     "this clone lacks " + revision);
             assertEquals(0, run(checkout, log, "tar", "-xf", archive.toString()));
-            try (Stream<Path> all = Files.walk(checkout)) { // Compiling its tests would take a third of the time.
-                for (Path test : all.filter(
-                                path -> checkout.relativize(path).toString().matches(".*src.test.java.*\\.java"))
+            // Its tests and native kernels would take most of the build's time. It computes the same bits in Java.
+            try (Stream<Path> all = Files.walk(checkout)) {
+                for (Path unneeded : all.filter(path -> checkout.relativize(path)
+                                .toString()
+                                .matches(".*src.(test.java.*\\.java|main.*build\\.sh)"))
                         .toList()) {
-                    Files.delete(test);
+                    Files.delete(unneeded);
                 }
             }
             String module = Files.exists(checkout.resolve("verticles/app")) ? "verticles/app" : "verticles";
-            // Without the native kernels it computes the same bits in Java.
             assertEquals(
                     0,
-                    run(
-                            checkout,
-                            log,
-                            "mvn",
-                            "-q",
-                            "-B",
-                            "-DskipTests",
-                            "-Dmaven.antrun.skip",
-                            "-pl",
-                            module,
-                            "-am",
-                            "package"),
+                    run(checkout, log, "mvn", "-q", "-B", "-DskipTests", "-pl", module, "-am", "package"),
                     "see " + log);
             Files.move(checkout.resolve("shoal.jar"), jar, StandardCopyOption.ATOMIC_MOVE);
         }

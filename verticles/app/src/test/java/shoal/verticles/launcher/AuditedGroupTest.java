@@ -6,13 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,6 +28,8 @@ import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.proof.ProofJson;
+import shoal.verticles.store.Rot;
+import shoal.verticles.store.ShardStore;
 import tools.jackson.databind.JsonNode;
 
 /** A real group of a leader and a helper, under audits. One of the two computes from a damaged file. */
@@ -55,7 +55,7 @@ class AuditedGroupTest {
             assertTrue(swarm.http("/metrics", "")
                     .contains("node=\"" + swarm.id("helper").toHex() + "\"} 0."));
 
-            damage("helper");
+            damage(swarm, "helper");
             swarm.assertAnswers(40, WARM, () -> {});
             JsonNode status = status(swarm);
             assertEquals(1, status.at("/audits/dissolved").asInt(), status::toString);
@@ -72,7 +72,7 @@ class AuditedGroupTest {
     void aWrongLeaderIsBarredOnceItComputesAlone() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             start(swarm, "audit.hold=true", "coordinator.spares=true");
-            damage("leader");
+            damage(swarm, "leader");
             swarm.assertAnswers(40, WARM, () -> {});
             JsonNode audits = status(swarm).path("audits");
             assertEquals(1, audits.path("dissolved").asInt(), audits::toString);
@@ -131,21 +131,18 @@ class AuditedGroupTest {
     }
 
     /** Changes one weight in each Q8_0 block of a matrix. The node has the file mapped, and so computes with it at once. */
-    private void damage(String node) throws IOException {
-        long size = Files.size(SmallSwarm.MODEL);
-        try (ModelFile model = ModelFile.open(SmallSwarm.MODEL);
-                Stream<Path> stored = Files.walk(directory.resolve(node))) {
+    private static void damage(SmallSwarm swarm, String node) throws IOException {
+        ShardStore store = swarm.running(node).store();
+        try (ModelFile model = ModelFile.open(SmallSwarm.MODEL)) {
             var tensor = model.header().tensor("blk.1.ffn_up.weight");
-            for (Path file :
-                    stored.filter(each -> each.toFile().length() == size).toList()) {
-                file.toFile().setWritable(true);
-                try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-                    for (long block = 0; block < tensor.sizeBytes(); block += 34) {
-                        channel.write(
-                                ByteBuffer.wrap(new byte[] {99}),
-                                model.header().dataOffset() + tensor.offset() + block + 2);
-                    }
-                }
+            long first = model.header().fileOffset(tensor);
+            // A store that saw the file's time change would find the damage before any audit does.
+            synchronized (store) {
+                Rot.at(
+                        store.list().getFirst().path(),
+                        LongStream.range(0, tensor.sizeBytes() / 34)
+                                .map(block -> first + 34 * block + 2)
+                                .toArray());
             }
         }
     }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.verticles.launcher.Interception.intercept;
 
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -374,17 +375,6 @@ class AuditedSwarmTest {
                                 return same;
                             }));
         };
-    }
-
-    private interface After {
-        Object result(String method, Object[] arguments, Object result);
-    }
-
-    private static <T> T intercept(Class<T> type, T target, After after) {
-        return type.cast(java.lang.reflect.Proxy.newProxyInstance(
-                type.getClassLoader(),
-                new Class<?>[] {type},
-                (_, method, arguments) -> after.result(method.getName(), arguments, method.invoke(target, arguments))));
     }
 
     private static void flipOneBit(MemorySegment output) {

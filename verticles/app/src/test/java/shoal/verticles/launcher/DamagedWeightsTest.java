@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.verticles.launcher.Interception.intercept;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,9 +17,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
 import shoal.codec.gguf.TensorInfo;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
@@ -40,9 +42,13 @@ class DamagedWeightsTest {
     @TempDir
     Path directory;
 
+    /** Runs on the thread that computes, so the answer waits for it while the node's heart goes on beating. */
+    private volatile Runnable afterBatch = () -> {};
+
     @Test
     void anAnswerThatMayBeWrongEndsWithAnErrorAndTheNextIsRight() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
+            swarm.aroundKernels("a", this::watched);
             swarm.start(Role.NODE, "a", "prefix.minTokens=64");
             swarm.start(Role.COORDINATOR, "coordinator", "coordinator.nodes=1", "prefix.minTokens=64");
             swarm.awaitReady("a");
@@ -54,8 +60,8 @@ class DamagedWeightsTest {
             var batches = new AtomicInteger();
             var noticed = new CompletableFuture<Void>();
             swarm.bus("a").listen(Addresses.FILE_DAMAGED, _ -> noticed.complete(null));
-            swarm.onFrame = frame -> {
-                if (frame instanceof Frame.TokenBatch && batches.incrementAndGet() == 3) {
+            afterBatch = () -> {
+                if (batches.incrementAndGet() == 3) {
                     rot(stored(swarm));
                     checkAgain(swarm.running("a").store().integrity());
                     noticed.join();
@@ -80,6 +86,20 @@ class DamagedWeightsTest {
             swarm.awaitReady("a");
             swarm.assertAnswers(60, Sampling.GREEDY, () -> {});
         }
+    }
+
+    private Kernels watched(Kernels kernels) {
+        return intercept(
+                Kernels.class,
+                kernels,
+                (_, _, result) -> !(result instanceof CompiledStage stage)
+                        ? result
+                        : intercept(CompiledStage.class, stage, (method, _, same) -> {
+                            if (method.equals("run")) {
+                                afterBatch.run();
+                            }
+                            return same;
+                        }));
     }
 
     private static JsonNode complete(SmallSwarm swarm) throws Exception {
