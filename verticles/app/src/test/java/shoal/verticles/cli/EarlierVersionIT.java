@@ -152,6 +152,7 @@ final class EarlierVersionIT {
     private static List<String> ask(Program.Running member) throws Exception {
         try (var api = new Streams(JoinIT.api(member), 20)) {
             api.awaitSwarm(swarm -> Streams.in(swarm, "serving").size() == 2);
+            api.awaitHealth();
             return api.begin(2).texts();
         }
     }

@@ -286,6 +286,19 @@ final class Streams implements AutoCloseable {
         return swarm;
     }
 
+    /** Waits until this port takes requests. A member learns that its swarm is ready a little after the coordinator does. */
+    void awaitHealth() throws IOException, InterruptedException {
+        long until = System.nanoTime() + BOUND.toNanos();
+        HttpRequest ask = HttpRequest.newBuilder(URI.create(base).resolve("/health"))
+                .timeout(BOUND)
+                .build();
+        for (HttpResponse<String> health;
+                (health = http.send(ask, HttpResponse.BodyHandlers.ofString())).statusCode() != 200; ) {
+            assertTrue(System.nanoTime() < until, health.body());
+            LockSupport.parkNanos(BETWEEN_NANOS);
+        }
+    }
+
     /** The state of a machine, or "" if it is not listed. */
     static String state(JsonNode swarm, String node) {
         for (JsonNode each : swarm.path("nodes")) {
