@@ -277,10 +277,12 @@ public final class GenerateCommand implements Callable<Integer> {
             }
             var result = result(answer.promptTokens(), answer.tokens(), answer.text());
             result.put("stopped", answer.stopped().name().toLowerCase(Locale.ROOT));
-            result.put("exact", answer.exact());
-            if (!answer.exact() && !json) {
-                System.err.println(
-                        "\nMachines that compute other bits took part, so the same request may give other tokens.");
+            if (!answer.exact()) {
+                result.put("exact", false); // An exact answer reads the same as one process's.
+                if (!json) {
+                    System.err.println(
+                            "\nMachines that compute other bits took part, so the same request may give other tokens.");
+                }
             }
             if (sampling.logprobs() > 0) {
                 result.put(
