@@ -11,8 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -22,6 +24,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
+import tools.jackson.databind.JsonNode;
 
 /** Members of a group are killed and frozen in the middle of answers, and packets are lost. No answer changes. */
 @Tag("slow")
@@ -50,8 +53,8 @@ final class GroupsIT {
                 name, "node", "--port", "0", "--bootstrap", bootstrap, "--set", "compute.threads=1", "--device", "cpu");
     }
 
-    private static String shortId(Program.Running node) {
-        return node.awaitEvent("ready").path("id").asString().substring(0, 8);
+    private static String id(Program.Running node) {
+        return node.awaitEvent("ready").path("id").asString();
     }
 
     /** @param midway runs at the tenth token */
@@ -97,40 +100,60 @@ final class GroupsIT {
                 bootstrap,
                 "--set",
                 "coordinator.groups=always");
-        Program.Running leader = node("leader");
+        Program.Running survivor = node("first");
         coordinator.awaitEvent("swarm_ready");
         Endpoint door = coordinator.awaitReady();
         List<Integer> alone = ask(door, () -> {});
 
-        for (int kill = 0; kill < KILLS; kill++) {
-            Program.Running helper = node("helper" + kill);
-            leader.awaitLog("together with " + shortId(helper));
-            // The delay spreads the kills over the points of a token.
-            long delay = random.nextLong(5_000_000);
-            assertEquals(
-                    alone,
-                    ask(door, () -> {
-                        LockSupport.parkNanos(delay);
-                        helper.kill();
-                    }),
-                    leader::said);
+        try (var api = new Streams(coordinator.awaitEvent("ready").path("api").asString(), TOKENS)) {
+            for (int kill = 0; kill < KILLS; kill++) {
+                Group group = form(api, door, alone, survivor, node("node" + kill));
+                // The delay spreads the kills over the points of a token.
+                long delay = random.nextLong(5_000_000);
+                assertEquals(
+                        alone,
+                        ask(door, () -> {
+                            LockSupport.parkNanos(delay);
+                            group.helper().kill();
+                        }),
+                        group.leader()::said);
+                survivor = group.leader();
+            }
+            survivor.awaitLog("alone for now: member 1 is lost");
+
+            Group freezing = form(api, door, alone, survivor, node("frozen"));
+            assertEquals(alone, ask(door, () -> signal("STOP", freezing.helper())), freezing.leader()::said);
+            freezing.helper().kill();
+
+            Group beheaded = form(api, door, alone, freezing.leader(), node("spare"));
+            beheaded.helper().awaitLog("SHARD 0 LOADED");
+            assertEquals(alone, ask(door, beheaded.leader()::kill), coordinator::said);
+            form(api, door, alone, beheaded.helper(), node("last"));
         }
+    }
 
-        leader.awaitLog("alone for now: member 1 is lost");
+    private record Group(Program.Running leader, Program.Running helper) {}
 
-        Program.Running frozen = node("frozen");
-        leader.awaitLog("together with " + shortId(frozen));
-        assertEquals(alone, ask(door, () -> signal("STOP", frozen)), leader::said);
-        frozen.kill();
+    /** Waits until two nodes have given the right answer together. The layers move to the newcomer if it has measured itself faster. */
+    private static Group form(
+            Streams api, Endpoint door, List<Integer> right, Program.Running present, Program.Running newcomer)
+            throws Exception {
+        Set<String> both = Set.of(id(present), id(newcomer));
+        Predicate<JsonNode> together = swarm -> Set.copyOf(linked(swarm)).equals(both);
+        api.awaitSwarm(together);
+        assertEquals(right, ask(door, () -> {}), present::said);
+        return linked(api.awaitSwarm(together)).getFirst().equals(id(present))
+                ? new Group(present, newcomer)
+                : new Group(newcomer, present);
+    }
 
-        Program.Running spare = node("spare");
-        leader.awaitLog("together with " + shortId(spare));
-        coordinator.awaitLog(shortId(spare) + " stands by");
-        assertEquals(alone, ask(door, () -> {}), leader::said);
-        assertEquals(alone, ask(door, leader::kill), coordinator::said);
-        Program.Running last = node("last");
-        spare.awaitLog("together with " + shortId(last));
-        assertEquals(alone, ask(door, () -> {}), spare::said);
+    /** The leader comes first. */
+    private static List<String> linked(JsonNode swarm) {
+        return swarm.at("/groups/0/members")
+                .valueStream()
+                .filter(member -> member.path("state").asString().matches("leading|helping|waiting"))
+                .map(member -> member.path("node").asString())
+                .toList();
     }
 
     @Test
