@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -23,12 +24,12 @@ final class InvitationText {
 
     private InvitationText() {}
 
-    /** The code goes to standard output, and never through a logger. */
-    static void print(String code, String terms, String sees) {
+    /** The code goes to standard output, and never through a logger. What its holder sees goes to {@code notes}. */
+    static void print(String code, String terms, PrintStream notes, String sees) {
         boolean draws = StatusText.isTerminal();
         System.out.println(
                 "others join with:  shoal join " + code + "    (" + terms + (draws ? "; QR code below)" : ")"));
-        System.out.println(sees);
+        notes.println(sees);
         if (draws) {
             Terminal.control(System.out, TerminalQr.render(code));
         }

@@ -140,6 +140,7 @@ public final class InviteCommand implements Callable<Integer> {
                     answer.path("code").asString(),
                     right.name().toLowerCase(Locale.ROOT) + ", " + expires.strip() + ", "
                             + (uses == 1 ? "one machine" : uses + " machines"),
+                    System.err, // Scripts take the code from the one line of standard output.
                     InvitationText.sees(
                             Right.valueOf(right.name()),
                             !withoutStandby,

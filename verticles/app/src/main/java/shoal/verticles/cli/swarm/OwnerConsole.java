@@ -87,6 +87,7 @@ final class OwnerConsole {
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
                     "24 hours, `shoal invite` makes another",
+                    System.out,
                     InvitationText.sees(
                             Right.COMPUTE, true, book.roster().charter().isPrivate()));
         }
