@@ -163,7 +163,7 @@ final class JoinIT {
         String listed = program.run("kitchen", "invite", "--list").out();
         assertTrue(
                 listed.matches("(?s)ID.* ask +1/1 +used up +porch\\R"
-                        + blind.path("id").asString() + " +compute, no standby +0/10 +2[34] h left\\R"),
+                        + blind.path("id").asString() + " +compute, no standby +0/10 +2[34] h left"),
                 listed);
         assertEnds(
                 program.run("kitchen", "invite", "--withdraw", "all"),
