@@ -46,7 +46,6 @@ import shoal.verticles.quic.QuicEndpoint;
 final class DoorIT {
     private static final Duration BOUND = Duration.ofMinutes(2);
     private static final int STRANGERS = 2000;
-    private static final int PLACES = 128;
     private static final long GROWTH_BYTES = 64_000_000;
 
     @TempDir
@@ -191,7 +190,7 @@ final class DoorIT {
 
             long growth = residentBytes("VmHWM") - before;
             assertTrue(growth < GROWTH_BYTES, "the owner's memory grew by " + growth + " bytes");
-            assertTrue(crowd.open() <= PLACES, crowd.open() + " strangers are connected");
+            assertTrue(crowd.open() < STRANGERS / 2, crowd.open() + " strangers are connected");
         }
         List<String> lines = up.errors().stream().skip(linesBefore).toList();
         assertTrue(

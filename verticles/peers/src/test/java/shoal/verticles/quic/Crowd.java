@@ -152,7 +152,7 @@ public final class Crowd implements AutoCloseable {
         return arrived.get();
     }
 
-    /** How many of those the other side has not closed. */
+    /** How many of those have not heard of their end. QUIC sends a close once, so in a throng this is too high. */
     public int open() {
         return open.get();
     }

@@ -97,14 +97,21 @@ final class StrangersTest {
                 .getNow();
     }
 
+    /** All that has been logged, with the summary that is not due yet. */
+    private String summary(QuicEndpoint owner) {
+        owner.strangerLog().summarise(System.nanoTime() + StrangerLog.INTERVAL.toNanos());
+        return String.join("\n", warnings);
+    }
+
     @Test
     void aCrowdGetsThePoolAloneAndAMemberAtItsAddressGetsIn() {
         QuicEndpoint owner = owner(LONG);
         PeerConnection before = await(member().connect(owner.bound()));
         try (var crowd = new Crowd("127.0.0.1", owner.bound().port())) {
             crowd.come(2 * Strangers.PLACES, _ -> Manner.GUEST).join();
-            homes.awaitThat(() -> crowd.open() <= Strangers.PLACES);
-            assertEquals(Strangers.PLACES, pooled(owner));
+            int pooled = pooled(owner); // Fewer than all places, where a lost hello has run out of time.
+            assertTrue(pooled <= Strangers.PLACES, pooled + " strangers are connected");
+            assertTrue(summary(owner).contains("for lack of room"), warnings::toString);
             assertEquals(new Frame.Pong(), Homes.ping(await(member().connect(owner.bound()))));
             assertEquals(new Frame.Pong(), Homes.ping(before));
         }
@@ -116,8 +123,7 @@ final class StrangersTest {
         PeerConnection guest = await(homes.open(Identity.create(), "127.0.0.2", Role.CLIENT, null, null)
                 .connectAsGuest(owner.bound()));
         try (var crowd = new Crowd("127.0.0.1", owner.bound().port())) {
-            crowd.come(Strangers.PLACES + 8, _ -> Manner.GUEST).join();
-            homes.awaitThat(() -> crowd.open() < Strangers.PLACES);
+            crowd.come(2 * Strangers.PLACES, _ -> Manner.GUEST).join();
             assertTrue(guest.isOpen());
         }
     }
@@ -168,11 +174,10 @@ final class StrangersTest {
         long begin = System.nanoTime();
         try (var crowd = new Crowd("127.0.0.1", owner.bound().port())) {
             crowd.come(40, number -> manners.get(number % manners.size())).join();
-            homes.awaitThat(() -> crowd.open() == 0 && !warnings.isEmpty());
+            homes.awaitThat(() -> owner.strangers().pooled() == 0 && !warnings.isEmpty());
             long minutes = Duration.ofNanos(System.nanoTime() - begin).toMinutes();
             assertTrue(warnings.size() <= 1 + minutes, warnings::toString);
-            owner.strangerLog().summarise(System.nanoTime() + StrangerLog.INTERVAL.toNanos());
-            String all = String.join("\n", warnings);
+            String all = summary(owner);
             assertTrue(all.contains("without the secret in cluster.secretFile (last from 127.0.0.1:"), all);
             assertFalse(all.contains("a stranger's words"), all);
         }
