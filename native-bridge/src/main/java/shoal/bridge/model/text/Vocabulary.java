@@ -64,33 +64,6 @@ final class Vocabulary {
             "<reponame>",
             "<|file_sep|>");
 
-    /** Marks of fill-in-the-middle: control tokens whatever the file calls them. */
-    private static final Set<String> FILL_TEXTS = Set.of(
-            "<|fim_prefix|>",
-            "<fim-prefix>",
-            "<fim_prefix>",
-            "<｜fim▁begin｜>",
-            "<PRE>",
-            "▁<PRE>",
-            "<|code_prefix|>",
-            "<|prefix|>",
-            "<|fim_suffix|>",
-            "<fim-suffix>",
-            "<fim_suffix>",
-            "<｜fim▁hole｜>",
-            "<SUF>",
-            "▁<SUF>",
-            "<|code_suffix|>",
-            "<|suffix|>",
-            "<|fim_middle|>",
-            "<fim-middle>",
-            "<fim_middle>",
-            "<｜fim▁end｜>",
-            "<MID>",
-            "▁<MID>",
-            "<|code_middle|>",
-            "<|middle|>");
-
     /** Marks of the channels of a reply, which always show. */
     private static final Set<String> CHANNEL_TEXTS = Set.of("<|channel|>", "<|message|>", "<|start|>", "<|constrain|>");
 
@@ -153,7 +126,7 @@ final class Vocabulary {
                 endOfGeneration.add(token);
             }
         }
-        for (Set<String> marks : List.of(END_TEXTS, FILL_END_TEXTS, FILL_TEXTS, CHANNEL_TEXTS)) {
+        for (Set<String> marks : List.of(END_TEXTS, FILL_END_TEXTS, FillInTheMiddle.MARKERS, CHANNEL_TEXTS)) {
             for (String text : marks) {
                 Integer id = ids.get(text);
                 // llama.cpp overrides the file's kind. A converted file's kinds are the publisher's, in which "</s>"
