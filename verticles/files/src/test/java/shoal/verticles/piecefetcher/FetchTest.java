@@ -7,6 +7,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -22,11 +24,14 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.Download;
+import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.Blocking;
+import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.Tokens;
@@ -37,11 +42,54 @@ class FetchTest {
     @TempDir
     Path directory;
 
-    @Test
-    void aFetchThatEndsBeforeItsWorkerBeginsLeavesNoHold() throws IOException {
+    private static Metainfo file() {
         var tree = new MerkleTree(Pieces.of(100));
         tree.add(ByteBuffer.allocate(100), BlockHasher.plain());
-        Metainfo file = Metainfo.of("m.gguf", tree.finish());
+        return Metainfo.of("m.gguf", tree.finish());
+    }
+
+    /** Its methods with this name do so, and all others nothing. */
+    private static <T> T doing(Class<T> type, String name, Consumer<Object[]> deed) {
+        return type.cast(
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
+                    if (method.getName().equals(name)) {
+                        deed.accept(arguments);
+                    }
+                    return null;
+                }));
+    }
+
+    @Test
+    void aRequestThatThrowsEndsItsTransfer() throws IOException {
+        Vertx vertx = Vertx.vertx();
+        try (ShardStore store = ShardStore.open(directory, BlockHasher.plain())) {
+            Promise<Object> cause = Promise.promise();
+            vertx.runOnContext(_ -> {
+                var transfer = new PieceTransfer(
+                        vertx,
+                        store,
+                        CommandBus.install(vertx),
+                        file(),
+                        Download.Settings.DEFAULT,
+                        new RateLimit(RateLimit.orUnlimited(0), Pieces.BLOCK_SIZE),
+                        doing(PieceTransfer.Listener.class, "failed", arguments -> cause.tryComplete(arguments[0])));
+                ForeignPeer faulty = doing(ForeignPeer.class, "request", _ -> {
+                    throw new IllegalStateException("a fault of this test");
+                });
+                transfer.join(new Source(faulty, new PeerKey(1)), Bitfield.all(1));
+                transfer.want(Bitfield.all(1), Bitfield.none(1), Bitfield.none(1), true);
+            });
+            assertEquals(
+                    "this program failed with java.lang.IllegalStateException: a fault of this test",
+                    Blocking.await(cause.future()));
+        } finally {
+            Blocking.await(vertx.close());
+        }
+    }
+
+    @Test
+    void aFetchThatEndsBeforeItsWorkerBeginsLeavesNoHold() throws IOException {
+        Metainfo file = file();
         var settings = new Fetch.Settings(
                 60,
                 List.of(),

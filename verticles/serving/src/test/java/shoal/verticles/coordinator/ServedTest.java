@@ -171,6 +171,21 @@ class ServedTest {
     }
 
     @Test
+    void damagedWeightsEndEveryAnswerThoughAListenerThrows() throws Exception {
+        stages.run(() -> {
+            submit(1, 2, "DAMAGED");
+            Client other = submit(2, 2, "");
+            served.hear(
+                    ScriptedStages.node(1).id(),
+                    new Frame.StageFailed(
+                            ScriptedStages.PIPELINE, Epoch.FIRST, 0, List.of(), ErrorCode.DAMAGED, "m.gguf rots"));
+            stages.answer(served);
+            assertEquals(List.of("DAMAGED"), other.heard);
+            assertEquals(0, served.generations());
+        });
+    }
+
+    @Test
     void tokensAreTakenOnlyFromTheLastStage() throws Exception {
         stages.run(() -> {
             Client client = submit(1, 2, "");
