@@ -81,7 +81,7 @@ class FetchTest {
             });
             assertEquals(
                     "this program failed with java.lang.IllegalStateException: a fault of this test",
-                    Blocking.await(cause.future()));
+                    Blocking.await(cause.future().timeout(30, TimeUnit.SECONDS)));
         } finally {
             Blocking.await(vertx.close());
         }

@@ -181,6 +181,7 @@ class ServedTest {
                             ScriptedStages.PIPELINE, Epoch.FIRST, 0, List.of(), ErrorCode.DAMAGED, "m.gguf rots"));
             stages.answer(served);
             assertEquals(List.of("DAMAGED"), other.heard);
+            assertEquals("connected", stages.prefixQuestions.poll(), "all nodes are told to drop their prefixes");
             assertEquals(0, served.generations());
         });
     }
