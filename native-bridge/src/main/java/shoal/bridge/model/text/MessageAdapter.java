@@ -9,6 +9,8 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.Template;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.MalformedException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -17,12 +19,15 @@ final class MessageAdapter {
     /** Spaces JSON as the templates' own filter does. */
     private static final Template TO_JSON = Template.parse("{{ value | tojson }}");
 
+    private static final List<String> ROLES = List.of("system", "user", "assistant", "tool");
+
     private final TemplateProbe probe;
 
     MessageAdapter(TemplateProbe probe) {
         this.probe = probe;
     }
 
+    /** @throws MalformedException for a message whose role the template would pass over */
     List<?> adapt(List<?> given) {
         List<Map<String, @Nullable Object>> messages = new ArrayList<>();
         for (Object each : given) {
@@ -31,6 +36,7 @@ final class MessageAdapter {
             }
             Map<String, @Nullable Object> message = withoutNulls(fields);
             message.replace("role", "developer", "system");
+            requireRead(message);
             message.remove("tool_calls", List.of());
             if (message.get("tool_calls") instanceof List<?> calls) {
                 message.put("tool_calls", calls.stream().map(this::call).toList());
@@ -48,6 +54,17 @@ final class MessageAdapter {
         List<Map<String, @Nullable Object>> placed = new ToolTurns(probe).adapt(placeSystem(messages));
         placed.forEach(message -> message.put("content", content(message)));
         return placed;
+    }
+
+    /** The usual roles have other ways into the prompt if the template lacks them. */
+    private void requireRead(Map<String, @Nullable Object> message) {
+        if (message.get("role") instanceof String role
+                && !ROLES.contains(role)
+                && !(texts(message) != null && text(message).isEmpty())
+                && probe.dropsRole(role)) {
+            throw new MalformedException("it would drop the message with the role '" + Bounds.abridge(role, 64)
+                    + "'; use " + String.join(", ", ROLES));
+        }
     }
 
     /** Merges each run of system messages that the template would drop or refuse: into one, or into the user's next message. */

@@ -73,6 +73,20 @@ final class TemplateProbe {
                 || render(List.of(QUESTION)).isEmpty();
     }
 
+    /** Whether the template passes over a message of this role without a word. One that refuses it tells its own reason. */
+    boolean dropsRole(String role) {
+        Map<String, @Nullable Object> message = message(role, FIRST);
+        List<String> prompts = Stream.of(
+                        List.of(message, QUESTION),
+                        List.of(QUESTION, message),
+                        List.of(QUESTION, ANSWER, message),
+                        List.of(QUESTION, message, FOLLOW_UP))
+                .map(this::render)
+                .filter(prompt -> !prompt.isEmpty())
+                .toList();
+        return !prompts.isEmpty() && prompts.stream().noneMatch(prompt -> prompt.contains(FIRST));
+    }
+
     boolean readsSecondSystem() {
         return showsBoth(List.of(message("system", FIRST), message("system", SECOND), QUESTION));
     }

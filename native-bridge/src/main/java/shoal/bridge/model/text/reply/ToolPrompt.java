@@ -8,15 +8,17 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.ChatEncoder;
+import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Writes into the messages what a template leaves out: the list of tools, earlier calls, or their results. Instances
- * are immutable.
+ * Writes into the messages what a template leaves out: the list of tools, earlier calls, their results, or documents.
+ * Instances are immutable.
  */
 final class ToolPrompt {
     private static final CallForm.Call EXAMPLE = new CallForm.Call("tool_name", Map.of("parameter", "value"));
@@ -26,6 +28,7 @@ final class ToolPrompt {
     private final boolean listsTools;
     private final boolean writesCalls;
     private final boolean showsResults;
+    private final boolean showsLoneResults;
     private final boolean needsDescriptions;
     private final boolean needsAlternation;
 
@@ -39,6 +42,7 @@ final class ToolPrompt {
         listsTools = samples.listsTools();
         // A template that knows no tools may print any role, but its model has never seen the role "tool".
         showsResults = (listsTools || writesCalls) && samples.showsResults(writesCalls);
+        showsLoneResults = showsResults && samples.showsResults(false);
         needsDescriptions = !samples.acceptsUndescribedTools();
         needsAlternation = !samples.acceptsTwoQuestions();
         form.markers()
@@ -74,12 +78,17 @@ final class ToolPrompt {
             boolean templateLists) {
         List<Map<Object, @Nullable Object>> messages = new ArrayList<>();
         boolean usesTools = !tools.isEmpty();
+        boolean afterCall = false;
         for (Object each : given) {
             if (!(each instanceof Map<?, ?> fields)) {
                 throw new MalformedException("each message must be an object with a role and a content");
             }
-            usesTools |= "tool".equals(fields.get("role"));
-            messages.add(rewritten(fields));
+            if ("tool".equals(fields.get("role"))) {
+                usesTools = true;
+            } else {
+                afterCall = fields.get("tool_calls") instanceof List<?> calls && !calls.isEmpty();
+            }
+            messages.add(rewritten(fields, afterCall));
         }
         if (!tools.isEmpty() && !templateLists) {
             addInstruction(messages, tools);
@@ -89,20 +98,42 @@ final class ToolPrompt {
         List<?> offered = listsTools && !templateLists
                 ? List.of()
                 : needsDescriptions ? tools.stream().map(ToolPrompt::described).toList() : tools;
+        List<?> listed = tools.isEmpty() || !samples.acceptsTools() ? null : offered;
+        if (!messages.isEmpty()
+                && "assistant".equals(messages.getLast().get("role"))
+                && !text(messages.getLast()).isEmpty()) {
+            requireLastAnswerShown(encoder.template(), listed, all);
+        }
+        if (all.get(Documents.VARIABLE) instanceof List<?> documents
+                && !documents.isEmpty()
+                && !Documents.areShown(encoder.template(), documents, listed, all)) {
+            all.remove(Documents.VARIABLE);
+            append(system(messages), Documents.text(documents));
+        }
         return encoder.encode(
-                usesTools && needsAlternation ? alternating(messages) : messages,
-                tools.isEmpty() || !samples.acceptsTools() ? null : offered,
+                needsAlternation && (usesTools || repeatsRole(messages)) ? alternating(messages) : messages,
+                listed,
                 all,
                 begun,
                 this::expand);
     }
 
-    private Map<Object, @Nullable Object> rewritten(Map<?, ?> given) {
+    private static void requireLastAnswerShown(
+            ChatTemplate template, @Nullable List<?> tools, Map<String, @Nullable Object> variables) {
+        List<?> probe = List.of(message("user", "question"), message("assistant", Samples.TEXT));
+        if (!template.prompt(probe, tools, variables).contains(Samples.TEXT)) {
+            throw new MalformedException(
+                    "it would drop a last message of the assistant; add one of the user, or ask for "
+                            + Continuation.VARIABLE);
+        }
+    }
+
+    private Map<Object, @Nullable Object> rewritten(Map<?, ?> given, boolean afterCall) {
         Map<Object, @Nullable Object> message = new LinkedHashMap<>(given);
         if (!writesCalls && message.remove("tool_calls") instanceof List<?> calls && !calls.isEmpty()) {
             append(message, form.write(calls.stream().map(ToolPrompt::call).toList(), this::hide));
         }
-        if (!showsResults && "tool".equals(message.get("role"))) {
+        if (!(afterCall ? showsResults : showsLoneResults) && "tool".equals(message.get("role"))) {
             return message("user", "<tool_response>\n" + text(message) + "\n</tool_response>");
         }
         return message;
@@ -118,14 +149,28 @@ final class ToolPrompt {
                 String.valueOf(function.get("name")), arguments == null || arguments.equals("") ? Map.of() : arguments);
     }
 
-    private void addInstruction(List<Map<Object, @Nullable Object>> messages, List<?> tools) {
+    /** The first system message, which is added if there is none. */
+    private static Map<Object, @Nullable Object> system(List<Map<Object, @Nullable Object>> messages) {
         if (messages.isEmpty() || !isSystem(messages.getFirst())) {
             messages.addFirst(message("system", ""));
         }
+        return messages.getFirst();
+    }
+
+    private void addInstruction(List<Map<Object, @Nullable Object>> messages, List<?> tools) {
         var instruction = new StringBuilder("You can call these tools:\n");
         tools.forEach(tool ->
                 instruction.append(Literals.spacedJson(Tool.function(tool))).append('\n'));
-        append(messages.getFirst(), instruction + "To call one, write:\n" + form.write(List.of(EXAMPLE), this::hide));
+        append(system(messages), instruction + "To call one, write:\n" + form.write(List.of(EXAMPLE), this::hide));
+    }
+
+    /** A client whose request failed keeps that message, and sends the next one after it. */
+    private static boolean repeatsRole(List<Map<Object, @Nullable Object>> messages) {
+        return IntStream.range(1, messages.size())
+                .anyMatch(at -> !isSystem(messages.get(at))
+                        && Objects.equals(
+                                messages.get(at).get("role"),
+                                messages.get(at - 1).get("role")));
     }
 
     /** Joins neighbours of one role. Agents send several user messages in a row, and results may have become such. */
