@@ -224,7 +224,7 @@ public final class Doors {
 
     /** Asks a coordinator which model it serves. */
     private Future<List<Served>> ask(Contact coordinator) {
-        return get(coordinator, "/v1/models", LOOK_TIMEOUT)
+        return get(coordinator, "/v1/models", LOOK_TIMEOUT, MAX_PAGE_BYTES)
                 .map(body -> read(coordinator, body))
                 .onFailure(failure -> {
                     LOG.debug("coordinator {} does not answer: {}", coordinator, failure.getMessage());
@@ -239,13 +239,17 @@ public final class Doors {
 
     /** Asks one coordinator of each model for a JSON page: the one that is ready, if any is. Those that fail are left out. */
     public Future<List<JsonNode>> askEachModel(String path) {
+        return askEachModel(path, MAX_PAGE_BYTES);
+    }
+
+    Future<List<JsonNode>> askEachModel(String path, int maxBytes) {
         return models().compose(served -> {
             var byModel = new TreeMap<String, Future<JsonNode>>();
             served.stream()
                     .sorted(READY_FIRST)
                     .forEach(each -> byModel.computeIfAbsent(
                             each.card().name(),
-                            _ -> get(each.coordinator(), path, PAGE_TIMEOUT)
+                            _ -> get(each.coordinator(), path, PAGE_TIMEOUT, maxBytes)
                                     .map(body -> JSON.readTree(body.getBytes()))));
             return Future.join(List.copyOf(byModel.values()))
                     .transform(_ -> Future.succeededFuture(byModel.values().stream()
@@ -255,7 +259,7 @@ public final class Doors {
         });
     }
 
-    private Future<Buffer> get(Contact coordinator, String path, Duration timeout) {
+    private Future<Buffer> get(Contact coordinator, String path, Duration timeout, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         open(coordinator).onFailure(told::tryFail).onSuccess(stream -> {
@@ -266,7 +270,7 @@ public final class Doors {
             });
             stream.onFrame(frame -> {
                 if (frame instanceof Frame.DoorBytes(ByteBuffer bytes)
-                        && body.length() + bytes.remaining() <= MAX_PAGE_BYTES) {
+                        && body.length() + bytes.remaining() <= maxBytes) {
                     body.appendBuffer(Buffer.buffer(Frame.copy(bytes)));
                 } else if (!(frame instanceof Frame.DoorHead)) {
                     told.tryFail("it answered " + frame.type());

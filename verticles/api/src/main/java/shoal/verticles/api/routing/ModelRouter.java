@@ -17,6 +17,7 @@ import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives a request to a route of this coordinator, or forwards it to the one that serves the model it names. One event loop. */
@@ -139,6 +140,11 @@ public final class ModelRouter {
             }
             return found;
         });
+    }
+
+    /** Asks a coordinator of each other model for a JSON page. An error is a page too. */
+    public Future<List<JsonNode>> askOthers(String path, int maxBytes) {
+        return doors.askEachModel(path, maxBytes);
     }
 
     /** Finds a model, ready or not. An empty name and {@code default} mean the own one. */
