@@ -155,6 +155,17 @@ final class PictureRoutesTest {
         assertRefused(TinyModels.ofPictures("square.png").toUri().toString(), "send data:");
     }
 
+    @Test
+    void aDamagedPictureBlocksOnlyItsOwnMessage() throws Exception {
+        String damaged = TinyModels.base64("square.png").substring(0, 404);
+        assertRefused(damaged, "save it again");
+        JsonNode later = ask(
+                "/api/chat",
+                "'max_tokens':1,'messages':[{'role':'user','images':['" + damaged
+                        + "']},{'role':'user','content':'a'}]");
+        assertEquals("unreadable", later.at("/warnings/0/code").asString(""), later::toString);
+    }
+
     private static void assertRefused(String url, String remedy) throws Exception {
         JsonNode error = chat(url).path("error");
         assertEquals(400, error.path("status").asInt(0), error::toString);

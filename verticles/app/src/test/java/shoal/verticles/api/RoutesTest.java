@@ -1,6 +1,7 @@
 package shoal.verticles.api;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -51,11 +53,13 @@ final class RoutesTest {
     private static HttpClient http;
     private static LocalSwarm swarm;
     private static URI base;
+    private static String otherApi;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         Path seeds = Files.createDirectory(directory.resolve("seeds"));
-        writeModel(seeds.resolve("Stories-Q8_0.gguf"));
+        writeModel(seeds.resolve("Stories-Q8_0.gguf"), TEMPLATE);
+        writeModel(seeds.resolve("other.gguf"), TEMPLATE + "{# other #}");
         http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
         swarm = new LocalSwarm(directory, "test");
         Consumer<ProfileReader> apart = reader -> Stream.of(
@@ -68,8 +72,15 @@ final class RoutesTest {
                 .forEach(reader::set);
         swarm.start(Role.RENDEZVOUS, "rendezvous", apart.andThen(reader -> reader.set("store.seedDirectory=" + seeds)));
         swarm.start(Role.NODE, "node", apart.andThen(reader -> reader.set("compute.contextLength=400")));
-        RoleProcess coordinator = swarm.start(Role.COORDINATOR, "coordinator", apart);
+        RoleProcess coordinator = swarm.start(
+                Role.COORDINATOR,
+                "coordinator",
+                apart.andThen(reader -> reader.set("coordinator.model=Stories-Q8_0.gguf")));
+        RoleProcess other = swarm.start(
+                Role.COORDINATOR, "other", apart.andThen(reader -> reader.set("coordinator.model=other.gguf")));
         swarm.awaitServing(coordinator);
+        swarm.awaitServing(other);
+        otherApi = other.api();
         base = URI.create(coordinator.api());
     }
 
@@ -79,12 +90,12 @@ final class RoutesTest {
         swarm.close();
     }
 
-    private static void writeModel(Path model) throws IOException {
+    private static void writeModel(Path model, String template) throws IOException {
         byte[] file = Files.readAllBytes(Path.of(
                 System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf"));
         Gguf gguf = GgufReader.read(MemorySegment.ofArray(file));
         var metadata = new LinkedHashMap<>(gguf.metadata());
-        metadata.put("tokenizer.chat_template", new MetadataValue.Text(TEMPLATE));
+        metadata.put("tokenizer.chat_template", new MetadataValue.Text(template));
         Files.write(model, GgufWriter.write(metadata, gguf.tensors()).header());
         Files.write(model, Arrays.copyOfRange(file, (int) gguf.dataOffset(), file.length), StandardOpenOption.APPEND);
     }
@@ -140,6 +151,124 @@ final class RoutesTest {
         assertError(400, message, "not this", send(path, body.replace("TEXT", "raise")));
         assertError(400, message, "no JSON", send(path, "{"));
         assertError(404, code, notFound, send(path, "{'model':'stor'}"));
+    }
+
+    @Test
+    void aResponseGoesOnWithAnotherModel() throws Exception {
+        String body = "{'temperature':0,'max_output_tokens':4,'model':'%s',%s}";
+        while (send("/v1/responses", body.formatted("other", "'input':'a'")).statusCode() != 200
+                || send(otherApi + "/responses", body.formatted("stories", "'input':'a'"))
+                                .statusCode()
+                        != 200) {
+            Thread.onSpinWait(); // The coordinators find each other in the DHT.
+        }
+        JsonNode first = ask("/v1/responses", body.formatted("default", "'input':'Once'"));
+        for (String next : List.of(
+                "'input':'Then','previous_response_id':" + first.path("id"),
+                "'input':[{'id':" + first.at("/output/0/id") + "},{'role':'user','content':'Then'}]")) {
+            JsonNode other = ask("/v1/responses", body.formatted("other", next));
+            JsonNode same = ask("/v1/responses", body.formatted("default", next));
+            assertEquals("other.gguf", other.path("model").asString());
+            assertEquals(same.at("/usage/input_tokens"), other.at("/usage/input_tokens"));
+            assertEquals(same.at("/output/0/content"), other.at("/output/0/content"));
+        }
+        String unknown = "'input':'a','previous_response_id':'resp_" + new UUID(1, 2) + "'";
+        assertError(
+                400,
+                "/error/code",
+                "previous_response_not_found",
+                send("/v1/responses", body.formatted("other", unknown)));
+    }
+
+    private static String turns(int first) {
+        var turns = new StringBuilder("[{'role':'system','content':'Be kind.'}");
+        for (int i = first; i < 40; i++) {
+            turns.append(",{'role':'user','content':'Q" + i + "'},{'role':'assistant','content':'A" + i + "'}");
+        }
+        return turns + ",{'role':'user','content':'End'}]";
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+        /api/chat            | messages | 'truncate':null             | 'truncate':false        | 396 | /message/content           | /prompt_eval_count
+        /v1/responses        | input    | 'truncation':'auto'         | 'truncation':'disabled' | 396 | /output/0/content/0/text   | /usage/input_tokens
+        /v1/chat/completions | messages | 'truncate_prompt_tokens':-1 | 'n':1                   | 396 | /choices/0/message/content | /usage/prompt_tokens
+        /v1/chat/completions | messages | 'truncate_prompt_tokens':99 | 'n':1                   | 99  | /choices/0/message/content | /usage/prompt_tokens
+        """)
+    void aLongChatLosesItsOldestTurnsAndSaysSo(
+            String path, String field, String on, String off, int limit, String text, String count) throws Exception {
+        String body = "{'stream':false,'temperature':0,'max_tokens':4,'" + field + "':%s,%s}";
+        assertEquals(400, send(path, body.formatted(turns(0), off)).statusCode());
+        JsonNode cut = ask(path, body.formatted(turns(0), on));
+        assertEquals("truncated", cut.at("/warnings/0/code").asString(), cut::toString);
+        int first =
+                Integer.parseInt(cut.at("/warnings/0/message").asString().replaceAll(".*: (\\d+) of its 82 .*", "$1"))
+                        / 2;
+        JsonNode rest = ask(path, body.formatted(turns(first), on));
+        assertEquals(List.of(rest.at(text), rest.at(count)), List.of(cut.at(text), cut.at(count)));
+        assertFalse(rest.has("warnings"), rest::toString);
+        assertTrue(cut.at(count).asInt() <= limit, cut::toString);
+        JsonNode more = ask("/v1/messages/count_tokens", "{'messages':" + turns(first - 1) + "}");
+        assertTrue(more.path("input_tokens").asInt() > limit, "no more is left out than must be");
+    }
+
+    @Test
+    void aTextIsTruncatedOnEitherSideAndAQuestionNever() throws Exception {
+        String fields = "'temperature':0,'max_tokens':4,'prompt':";
+        String cut = fields + "[1,300,301,302,303],'truncate_prompt_tokens':3,'logprobs':0";
+        assertEquals(
+                complete(fields + "[1,302,303],'logprobs':0").path("choices"),
+                complete(cut).path("choices"));
+        assertEquals(
+                complete(fields + "[1,300,301],'logprobs':0").path("choices"),
+                complete(cut + ",'truncation_side':'right'").path("choices"));
+        assertError(
+                400,
+                "/error/message",
+                "truncate_prompt_tokens is 3",
+                send("/v1/chat/completions", "{'truncate_prompt_tokens':3,'messages':" + turns(39) + "}"));
+    }
+
+    @Test
+    void aRequestChoosesWhichTokensEndIt() throws Exception {
+        String ending = "'prompt':'Once','max_tokens':3,'logit_bias':{'2':100,'300':50}";
+        assertEquals(0, complete(ending).at("/usage/completion_tokens").asInt());
+        assertEquals(
+                3,
+                complete(ending + ",'ignore_eos':true")
+                        .at("/usage/completion_tokens")
+                        .asInt());
+        JsonNode stopped =
+                complete(ending + ",'ignore_eos':true,'stop_token_ids':[300]").at("/choices/0");
+        assertEquals(
+                "stop",
+                stopped.path("finish_reason").asString() + stopped.path("text").asString());
+        assertError(
+                400,
+                "/error/message",
+                "ignore_eos",
+                send("/v1/completions", "{'prompt':'a','ignore_eos':true,'guided_choice':['a']}"));
+        assertEquals(
+                "Zoé 🐟",
+                complete("'prompt':'Once','guided_choice':['Zoé 🐟']")
+                        .at("/choices/0/text")
+                        .asString());
+    }
+
+    @Test
+    void aPictureThatTheModelCannotSeeBlocksOnlyItsOwnMessage() throws Exception {
+        String body = "{'stream':false,'max_tokens':1,'messages':[{'role':'user','content':'a','images':['AAAA']}%s]}";
+        assertError(400, "/error", "picture 1", send("/api/chat", body.formatted("")));
+        assertError(
+                400,
+                "/error",
+                "picture 1",
+                send("/api/chat", body.formatted(",{'role':'assistant','content':'It is'}")));
+        JsonNode later = ask("/api/chat", body.formatted(",{'role':'user','content':'b'}"));
+        assertEquals("unreadable", later.at("/warnings/0/code").asString(), later::toString);
+        JsonNode cut =
+                ask("/api/chat", body.formatted(turns(0).replaceAll("^.|.$", ",") + "{'role':'user','images':[]}"));
+        assertEquals(List.of("truncated"), cut.findValuesAsString("code"));
     }
 
     @ParameterizedTest

@@ -101,6 +101,14 @@ final class ClientsIT {
         assertTrue(report.contains("\nOK"), report);
     }
 
+    @Test
+    void theTableOfFieldsHasAllThatTheSdksKnow() throws Exception {
+        var variables = Map.of("PYTHONPATH", ClientPrograms.installPip().toString());
+        String report =
+                ClientPrograms.run(directory, ClientPrograms.SOURCES, variables, List.of("python3", "test_fields.py"));
+        assertTrue(report.contains("\nOK"), report);
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void openAiJava(boolean streamed) {

@@ -7,9 +7,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.audit.AuditMessage;
@@ -348,7 +350,58 @@ public sealed interface Local {
                 Map<String, ? extends @Nullable Object> variables,
                 ToolChoice toolChoice,
                 @Nullable Object responseSchema)
-                implements Prompt {}
+                implements Prompt {
+            public Chat with(List<?> others) {
+                return new Chat(others, tools, variables, toolChoice, responseSchema);
+            }
+
+            /**
+             * Where the messages begin that the client has just written: the last one, or the last two if the model continues a
+             * message. System messages after them do not count.
+             */
+            public int newest() {
+                int at = messages.size() - (Boolean.TRUE.equals(variables.get(Continuation.VARIABLE)) ? 2 : 1);
+                while (at > 0
+                        && messages.get(at) instanceof Map<?, ?> message
+                        && ("system".equals(message.get("role")) || "developer".equals(message.get("role")))) {
+                    at--;
+                }
+                return at;
+            }
+        }
+    }
+
+    /**
+     * A client's leave to shorten its prompt.
+     *
+     * @param maxTokens the most that the prompt may have, if the context has room for them
+     * @param keepsStart whether a text loses its end instead of its start
+     */
+    record Truncation(int maxTokens, boolean keepsStart) {}
+
+    /**
+     * Which tokens end a generation.
+     *
+     * @param ignoresOwn whether the model's own end tokens are never chosen
+     * @param further ids that end it too
+     */
+    record EndTokens(boolean ignoresOwn, Set<Integer> further) {
+        public static final EndTokens OWN = new EndTokens(false, Set.of());
+    }
+
+    /** Tells a client that a part of its request did not reach the model. */
+    record Warning(String code, String message) {
+        public static Warning ignored(String message) {
+            return new Warning("ignored", message);
+        }
+
+        public static Warning unreadable(String message) {
+            return new Warning("unreadable", message);
+        }
+
+        public static Warning truncated(String message) {
+            return new Warning("truncated", message);
+        }
     }
 
     /**
@@ -358,6 +411,7 @@ public sealed interface Local {
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
+     * @param truncation null if a prompt that is too long is refused
      * @param chances whether each token's log probability is told
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
      * @param user the client's name in the fair queue
@@ -373,6 +427,8 @@ public sealed interface Local {
             Sampling sampling,
             SamplingValues chosen,
             List<String> stop,
+            EndTokens endTokens,
+            @Nullable Truncation truncation,
             boolean chances,
             boolean scorePrompt,
             String user,
@@ -380,7 +436,27 @@ public sealed interface Local {
             boolean streamed,
             boolean receipt,
             @Nullable TraceContext trace)
-            implements Local {}
+            implements Local {
+        /** The same request for what truncation has left of its prompt. */
+        public StartGeneration truncatedTo(Prompt rest) {
+            return new StartGeneration(
+                    id,
+                    rest,
+                    maxTokens,
+                    sampling,
+                    chosen,
+                    stop,
+                    endTokens,
+                    null,
+                    chances,
+                    scorePrompt,
+                    user,
+                    form,
+                    streamed,
+                    receipt,
+                    trace);
+        }
+    }
 
     /** An answer that another coordinator began is told here, from its first token on. @param form as it was begun with */
     record GenerationInherited(String id, String form, GenerationAccepted accepted) implements Local {}
@@ -389,7 +465,11 @@ public sealed interface Local {
     sealed interface Admission extends Local {}
 
     /** The generation runs. */
-    record GenerationAccepted(String model, Tokenized prompt) implements Admission {
+    record GenerationAccepted(String model, Tokenized prompt, List<Warning> warnings) implements Admission {
+        public GenerationAccepted(String model, Tokenized prompt) {
+            this(model, prompt, List.of());
+        }
+
         public int promptTokens() {
             return prompt.ids().size();
         }
@@ -453,6 +533,7 @@ public sealed interface Local {
      * @param id by which {@link CancelGeneration} withdraws it
      * @param query that a reranker pairs with each input; null for an embedding model
      * @param truncate whether an input that is too long is cut; null to do as the model's publisher does
+     * @param maxTokens where an input is cut at the latest, if it is cut
      * @param dimensions how many values of a vector will be used, so that too many are refused before any work; 0 for all
      */
     record Embed(
@@ -460,9 +541,16 @@ public sealed interface Local {
             @Nullable String query,
             List<Prompt> inputs,
             @Nullable Boolean truncate,
-            int dimensions) implements Local {
-        public Embed(@Nullable String query, List<Prompt> inputs, @Nullable Boolean truncate, int dimensions) {
-            this(UUID.randomUUID().toString(), query, inputs, truncate, dimensions);
+            int maxTokens,
+            int dimensions)
+            implements Local {
+        public Embed(
+                @Nullable String query,
+                List<Prompt> inputs,
+                @Nullable Boolean truncate,
+                int maxTokens,
+                int dimensions) {
+            this(UUID.randomUUID().toString(), query, inputs, truncate, maxTokens, dimensions);
         }
     }
 

@@ -45,7 +45,7 @@ record Embedder(Pooling pooling, EmbeddingEncoder encoder) {
      */
     List<int[]> tokens(Local.Embed request, Model model, int limit) {
         boolean truncate = Objects.requireNonNullElse(request.truncate(), pooling.truncateAt() > 0);
-        int cutAt = truncate ? limit : Integer.MAX_VALUE;
+        int cutAt = truncate ? Math.min(limit, request.maxTokens()) : Integer.MAX_VALUE;
         Function<String, int[]> ofText = request.query() == null
                 ? text -> encoder.truncate(encoder.text(text), cutAt)
                 : encoder.pairs(request.query(), cutAt);

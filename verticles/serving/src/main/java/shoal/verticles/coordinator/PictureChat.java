@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.vision.Picture;
@@ -26,23 +27,36 @@ final class PictureChat {
 
     private final Model model;
     private final @Nullable ProjectorConfig projector;
+    private final Map<Picture, String> damaged;
     private final int maxTokens;
     private final PictureAddresses addresses;
     private final PictureMarks marks = new PictureMarks();
     private final List<Picture> pictures = new ArrayList<>();
     private final Map<Picture, PictureFile> files = new HashMap<>();
+    private final List<Local.Warning> warnings = new ArrayList<>();
+    private final Local.Prompt.Chat marked;
     private final PicturePrompt prompt;
 
-    /** @throws CommandException for a picture that cannot be taken */
-    PictureChat(Local.Prompt.Chat chat, Model model, @Nullable ProjectorConfig projector, Profile profile) {
+    /**
+     * @param damaged the pictures whose headers were good and whose pixels were not, each with the reason; shared by all threads
+     * @throws CommandException for a picture that cannot be taken
+     */
+    PictureChat(
+            Local.Prompt.Chat chat,
+            Model model,
+            @Nullable ProjectorConfig projector,
+            Profile profile,
+            Map<Picture, String> damaged) {
+        this.damaged = damaged;
         this.model = model;
         this.projector = projector;
         maxTokens = profile.coordinator().pictureTokens();
         addresses = new PictureAddresses(profile.api().allowedPictureOrigins());
-        List<Object> messages = chat.messages().stream().map(this::marked).toList();
-        var marked = new Local.Prompt.Chat(
-                messages, chat.tools(), chat.variables(), chat.toolChoice(), chat.responseSchema());
-        prompt = PicturePrompt.of(model.encode(marked, marks), pictures, model.pictures(), model.tokenizer());
+        int newest = chat.newest();
+        marked = chat.with(IntStream.range(0, chat.messages().size())
+                .mapToObj(at -> marked(chat.messages().get(at), at < newest))
+                .toList());
+        prompt = prompt(marked);
     }
 
     static boolean hasPictures(Local.Prompt prompt) {
@@ -60,18 +74,33 @@ final class PictureChat {
         return prompt;
     }
 
+    /** @param part of {@link #marked()} */
+    PicturePrompt prompt(Local.Prompt.Chat part) {
+        return PicturePrompt.of(model.encode(part, marks), pictures, model.pictures(), model.tokenizer());
+    }
+
+    Local.Prompt.Chat marked() {
+        return marked;
+    }
+
+    /** One for each picture that a note stands for. */
+    List<Local.Warning> warnings() {
+        return warnings;
+    }
+
     /** Decodes and resizes one of the prompt's pictures. */
     Pixels pixels(Picture picture) {
         try {
             return Objects.requireNonNull(projector)
                     .resize(Objects.requireNonNull(files.get(picture)).decode(), picture.grid());
-        } catch (MalformedException damaged) {
-            throw refusal(pictures.indexOf(picture), damaged);
+        } catch (MalformedException damage) {
+            damaged.put(picture, String.valueOf(damage.getMessage()));
+            throw refusal(pictures.indexOf(picture), damage);
         }
     }
 
     /** Texts are joined by a line break, and nothing stands around a picture, as in the models' own templates. */
-    private Object marked(Object message) {
+    private Object marked(Object message, boolean isOld) {
         if (!hasPicture(message)) {
             return message;
         }
@@ -85,19 +114,19 @@ final class PictureChat {
             content.append(
                     isText
                             ? part.get("text")
-                            : mark(String.valueOf(part.get(PART)), "tool".equals(fields.get("role"))));
+                            : mark(String.valueOf(part.get(PART)), isOld || "tool".equals(fields.get("role"))));
             afterText = isText;
         }
         fields.put("content", content.toString());
         return fields;
     }
 
-    /** An agent cannot take a tool's picture back out of its history, so the model is told why it is missing. */
-    private String mark(String url, boolean ofTool) {
+    /** A client cannot take a picture back out of its history or of a tool's result, so the model is told why it is missing. */
+    private String mark(String url, boolean mayBeNoted) {
         try {
             if (projector == null) {
                 throw new MalformedException(
-                        ofTool
+                        mayBeNoted
                                 ? "this model reads only text"
                                 : model.pictures()
                                         .whyBlind(
@@ -107,11 +136,16 @@ final class PictureChat {
                 throw new MalformedException("a request may have " + MAX_PICTURES + " pictures; leave older ones out");
             }
             var file = new PictureFile(addresses.read(url));
-            pictures.add(file.seenBy(projector, maxTokens));
-            files.put(pictures.getLast(), file);
+            Picture picture = file.seenBy(projector, maxTokens);
+            if (damaged.get(picture) instanceof String damage) {
+                throw new MalformedException(damage);
+            }
+            pictures.add(picture);
+            files.put(picture, file);
             return marks.of(pictures.size() - 1);
         } catch (MalformedException refused) {
-            if (ofTool) {
+            if (mayBeNoted) {
+                warnings.add(Local.Warning.unreadable("a note stands for a picture: " + refused.getMessage()));
                 return "[A picture is left out: " + refused.getMessage() + ".]";
             }
             throw refusal(pictures.size(), refused);

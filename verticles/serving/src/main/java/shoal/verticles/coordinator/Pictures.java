@@ -5,7 +5,9 @@ import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -29,6 +31,7 @@ import shoal.verticles.peer.Peers;
 /** Brings the pictures of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
 final class Pictures {
     private static final int READERS = 4;
+    private static final int MAX_DAMAGED = 1024;
     private static final long MAX_CACHE_BYTES = 2L << 30;
 
     private final Vertx vertx;
@@ -39,6 +42,14 @@ final class Pictures {
     private final VectorCache cache =
             new VectorCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
     private final WorkerExecutor readers;
+
+    /** Damage shows only when a picture is decoded. Its client will send it again as history, where a note must stand for it. */
+    private final Map<Picture, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<Picture, String> eldest) {
+            return size() > MAX_DAMAGED;
+        }
+    });
 
     /** It has one thread, because a decoded photo can take half a gigabyte. */
     private final WorkerExecutor decoder;
@@ -76,7 +87,11 @@ final class Pictures {
             ProjectorFinder.Found projector = finder.found();
             return readers.executeBlocking(
                     () -> new PictureChat(
-                            (Local.Prompt.Chat) chat, model, projector == null ? null : projector.config(), profile),
+                            (Local.Prompt.Chat) chat,
+                            model,
+                            projector == null ? null : projector.config(),
+                            profile,
+                            damaged),
                     false);
         });
     }

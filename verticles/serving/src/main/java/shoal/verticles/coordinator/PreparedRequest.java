@@ -2,6 +2,8 @@ package shoal.verticles.coordinator;
 
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ChatFormat;
 import shoal.bridge.model.text.reply.Continuation;
@@ -65,6 +67,27 @@ record PreparedRequest(
         } catch (MalformedException refused) {
             throw new CommandException(String.valueOf(refused.getMessage()));
         }
+    }
+
+    /** Bars the model's end tokens if the client wants that, as llama.cpp does. @throws CommandException if it cannot be done */
+    PreparedRequest endingAt(Local.EndTokens wanted, Model model) {
+        if (!wanted.ignoresOwn()) {
+            return this;
+        }
+        if (!sampling.grammar().isEmpty()) {
+            throw new CommandException(
+                    "ignore_eos cannot be kept under a grammar, a schema or a required call, which end; leave one of them out");
+        }
+        Set<Integer> ends = model.tokenizer().endOfGeneration();
+        List<Sampling.Bias> biases = Stream.concat(
+                        sampling.logitBias().stream().filter(bias -> !ends.contains(bias.token())),
+                        ends.stream().map(end -> new Sampling.Bias(end, Float.NEGATIVE_INFINITY)))
+                .toList();
+        if (biases.size() > Sampling.MAX_BIASES) {
+            throw new CommandException("ignore_eos takes " + ends.size() + " of the " + Sampling.MAX_BIASES
+                    + " entries of logit_bias; send fewer");
+        }
+        return new PreparedRequest(prompt, sampling.withLogitBias(biases), from, tools, decoder);
     }
 
     /** The request that another coordinator has journalled. */

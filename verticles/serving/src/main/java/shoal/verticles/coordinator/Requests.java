@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -216,28 +217,50 @@ final class Requests {
 
     /** Completes with one of the answers that {@link Addresses#START_GENERATION} lists. */
     private Future<Local.Admission> startGeneration(Local.StartGeneration request) {
-        var clock = new AnswerClock(System.nanoTime());
-        Serving now = serving.get();
+        return admit(request, List.of(), serving.get(), new AnswerClock(System.nanoTime()));
+    }
+
+    private Future<Local.Admission> admit(
+            Local.StartGeneration request, List<Local.Warning> warnings, Serving now, AnswerClock clock) {
         return PictureChat.hasPictures(request.prompt())
-                ? pictures.read(now.model(), request.prompt()).compose(chat -> start(request, chat, now, clock))
-                : start(request, null, now, clock);
+                ? pictures.read(now.model(), request.prompt())
+                        .compose(chat -> start(request, warnings, chat, now, clock))
+                : start(request, warnings, null, now, clock);
     }
 
     private Future<Local.Admission> start(
-            Local.StartGeneration request, @Nullable PictureChat chat, Serving now, AnswerClock clock) {
+            Local.StartGeneration request,
+            List<Local.Warning> warnings,
+            @Nullable PictureChat chat,
+            Serving now,
+            AnswerClock clock) {
         Model model = now.model();
         int context = context(model);
         Sampling sampling = request.chosen().over(model.recommended()).applyTo(request.sampling());
-        return vertx.executeBlocking(() -> PreparedRequest.of(model, request.prompt(), chat, sampling, request.stop()))
+        return vertx.executeBlocking(() -> PreparedRequest.of(model, request.prompt(), chat, sampling, request.stop())
+                        .endingAt(request.endTokens(), model))
                 .compose(prepared -> {
                     List<Integer> prompt = prepared.prompt();
+                    Local.Truncation truncation = request.truncation();
+                    if (truncation != null && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
+                        return vertx.executeBlocking(
+                                        () -> TruncatedPrompt.of(request, truncation, prompt, chat, model, context))
+                                .compose(rest ->
+                                        admit(request.truncatedTo(rest.prompt()), List.of(rest.warning()), now, clock));
+                    }
                     if (prompt.size() >= context) {
                         return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
                     }
                     int tokens = Math.min(
                             context - prompt.size(),
                             request.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : request.maxTokens());
-                    var accepted = new Local.GenerationAccepted(model.name(), model.tokenized(prompt));
+                    var accepted = new Local.GenerationAccepted(
+                            model.name(),
+                            model.tokenized(prompt),
+                            chat == null
+                                    ? warnings
+                                    : Stream.concat(warnings.stream(), chat.warnings().stream())
+                                            .toList());
                     if (chat != null && !chat.prompt().spans().isEmpty()) {
                         // The journal has no pictures, so a successor could not go on with this answer.
                         var told = new Told(request, prepared.decoder(), now, clock, false);
@@ -304,8 +327,11 @@ final class Requests {
     private boolean begin(Local.StartGeneration request, PreparedRequest prepared, int maxTokens) {
         List<Integer> prompt = prepared.prompt();
         String form = request.form();
-        // The journal has no scores of a prompt, so a successor could not tell such an answer again.
-        if (form == null || request.scorePrompt() || !journal.hasRoom(prompt.size(), maxTokens)) {
+        // The journal has no scores of a prompt and no end tokens, so a successor could not tell such an answer again.
+        if (form == null
+                || request.scorePrompt()
+                || !request.endTokens().further().isEmpty()
+                || !journal.hasRoom(prompt.size(), maxTokens)) {
             return false;
         }
         Sampling sampling = prepared.journalled();
@@ -354,6 +380,8 @@ final class Requests {
                 prepared.sampling(),
                 SamplingValues.NONE,
                 begun.stop(),
+                Local.EndTokens.OWN,
+                null,
                 begun.chances(),
                 false,
                 begun.user(),
@@ -413,6 +441,7 @@ final class Requests {
         private int cachedTokens;
         private SamplingState state = SamplingState.START;
         private final boolean inJournal;
+        private boolean atEndToken;
         private boolean over;
         private boolean broken;
         private @Nullable String receipt;
@@ -478,6 +507,10 @@ final class Requests {
             if (over) {
                 return true;
             }
+            atEndToken |= request.endTokens().further().contains(token);
+            if (atEndToken) {
+                return true;
+            }
             if (inJournal) {
                 desk.write(new Frame.JournalToken(request.id(), token, logProbability, top, state));
             }
@@ -523,7 +556,7 @@ final class Requests {
             if (inJournal) {
                 desk.end(request.id(), reason);
             }
-            boolean stopped = decoder.stopText() != null || reason == Frame.StopReason.EOS;
+            boolean stopped = decoder.stopText() != null || reason == Frame.StopReason.EOS || atEndToken;
             tell(new Local.GenerationNews.Ended(
                     rest,
                     stopped,

@@ -25,19 +25,23 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
         var form = new AnswerForm("msg_", Framing.NAMED_EVENTS, MessageAnswer::new, null);
         router.post("/v1/messages")
                 .handler(models.to(
-                        generator.route(
-                                body -> new Translation(GenerationRequest.chat(MessageRequest.toChat(body)), form)),
+                        generator.route((body, warnings) ->
+                                new Translation(GenerationRequest.chat(MessageRequest.toChat(body), warnings), form)),
                         meansOwn));
         router.post("/v1/messages/count_tokens").handler(models.to(this::countTokens, meansOwn));
     }
 
     private Future<?> countTokens(RoutingContext request, ObjectNode body, ModelCard model) {
         return generator
-                .tokenize(() -> new Local.Tokenize(ChatFields.read(MessageRequest.toChat(body)), true, true))
-                .onSuccess(prompt -> Replies.write(
-                        request,
-                        200,
-                        Replies.object().put("input_tokens", prompt.ids().size())));
+                .check(request, body)
+                .compose(warnings -> generator
+                        .tokenize(() ->
+                                new Local.Tokenize(ChatFields.read(MessageRequest.toChat(body), warnings), true, true))
+                        .onSuccess(prompt -> Replies.write(
+                                request,
+                                200,
+                                warnings.addTo(Replies.object()
+                                        .put("input_tokens", prompt.ids().size())))));
     }
 
     public static ObjectNode error(ApiException failure) {

@@ -9,6 +9,9 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import shoal.verticles.api.generation.ChatBody;
+import shoal.verticles.api.generation.Contents;
+import shoal.verticles.api.generation.MessageFields;
+import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import tools.jackson.databind.JsonNode;
@@ -26,7 +29,7 @@ final class MessageRequest {
     static ObjectNode toChat(ObjectNode body) {
         var chat = new ChatBody(body);
         String system = BILLING_LINE
-                .matcher(ChatBody.joined(body.path("system"), "system"))
+                .matcher(Contents.text(body.path("system"), "system"))
                 .replaceFirst("");
         if (!system.isEmpty()) {
             chat.message("system", system);
@@ -38,17 +41,12 @@ final class MessageRequest {
         for (int i = 0; i < messages.size(); i++) {
             message(chat, messages.get(i), "messages[" + i + "].");
         }
-        for (JsonNode tool : list(body, "tools")) {
-            // A tool of another type, such as web search, has a schema that only Anthropic's models know.
-            if (!isGiven(tool.path("type")) || tool.has("input_schema")) {
-                chat.tool(text(tool, "tools[].", "name"), tool, tool.path("input_schema"));
-            }
+        list(body, "tools").forEach(tool -> chat.offer(function(tool)));
+        chat.continueAnswer();
+        ObjectNode json = chat.json();
+        if (isGiven(body.path("stop_sequences"))) {
+            json.set("stop", body.path("stop_sequences"));
         }
-        ObjectNode json = chat.json().set("stop", body.path("stop_sequences"));
-        JsonNode last = json.path("messages").path(json.path("messages").size() - 1);
-        json.put(
-                "continue_final_message",
-                last.path("role").asString("").equals("assistant") && !last.has("tool_calls"));
         JsonNode choice = body.path("tool_choice");
         if (choice.path("type").asString("").equals("tool")) {
             chat.requireTool(text(choice, "tool_choice.", "name"));
@@ -64,8 +62,16 @@ final class MessageRequest {
         return json;
     }
 
+    /** Here {@code custom} is the type of an ordinary function. */
+    private static ObjectNode function(JsonNode tool) {
+        if (ToolFields.isCustom(tool) && tool.has("name") && tool instanceof ObjectNode custom) {
+            custom.remove("type");
+        }
+        return ToolFields.function(tool, "tools[].");
+    }
+
     private static void message(ChatBody chat, JsonNode message, String path) {
-        String role = text(message, path, "role");
+        String role = MessageFields.role(message, path);
         JsonNode content = message.path("content");
         if (content.isArray()) {
             ArrayNode rest = JsonMapper.shared().createArrayNode();
@@ -73,7 +79,6 @@ final class MessageRequest {
             for (JsonNode block : content) {
                 switch (block.path("type").asString("")) {
                     case "thinking" -> chat.thought(text(block, inner, "thinking"));
-                    case "redacted_thinking" -> {}
                     case "tool_use" ->
                         chat.call(text(block, inner, "id"), text(block, inner, "name"), block.path("input"));
                     case "tool_result" ->
@@ -90,11 +95,6 @@ final class MessageRequest {
             }
             content = rest;
         }
-
-        if (role.equals("assistant")) {
-            chat.assistantText(ChatBody.joined(content, path + "content"));
-        } else {
-            chat.message(role, content, path + "content");
-        }
+        chat.message(role, content, path + "content");
     }
 }

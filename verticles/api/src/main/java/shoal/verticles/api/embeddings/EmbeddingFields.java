@@ -54,8 +54,20 @@ final class EmbeddingFields {
         return items;
     }
 
-    static @Nullable Boolean truncate(JsonNode body, @Nullable Boolean otherwise) {
-        return Fields.isGiven(body.path("truncate")) ? Boolean.valueOf(Fields.flag(body, "truncate")) : otherwise;
+    /** @param truncates whether an input that is too long is cut where the body does not say; null as for {@link Local.Embed} */
+    static Local.Embed request(
+            JsonNode body,
+            @Nullable String query,
+            List<Local.Prompt> inputs,
+            @Nullable Boolean truncates,
+            int dimensions) {
+        int most = Fields.truncateAt(body);
+        if (most > 0) {
+            return new Local.Embed(query, inputs, true, most, dimensions);
+        }
+        Boolean truncate =
+                Fields.isGiven(body.path("truncate")) ? Boolean.valueOf(Fields.flag(body, "truncate")) : truncates;
+        return new Local.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
     }
 
     /** @param dimensions 0 for all */

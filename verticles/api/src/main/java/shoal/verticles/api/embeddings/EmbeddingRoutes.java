@@ -53,10 +53,12 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
             if (!need.isMetBy(model)) {
                 return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
             }
-            Future<ObjectNode> answer = bodies.onWorker(() -> reader.apply(body, model.name()))
-                    .compose(call -> traced(request, need, model, call)
-                            .compose(result ->
-                                    bodies.onWorker(() -> call.answer().apply(result))));
+            Future<ObjectNode> answer = bodies.checked(request, body)
+                    .compose(warnings -> bodies.onWorker(() -> reader.apply(body, model.name()))
+                            .compose(call -> traced(request, need, model, call)
+                                    .compose(result ->
+                                            bodies.onWorker(() -> call.answer().apply(result))))
+                            .map(warnings::addTo));
             return Replies.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
         });
     }
@@ -98,7 +100,7 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                         new Local.CancelGeneration(call.request().id())));
         return bus.ask(Addresses.EMBED, call.request()).map(answer -> switch (answer) {
             case Local.Embedded result -> result;
-            case Local.PromptTooLong overflow -> throw ApiException.tooLong(call.field(), overflow);
+            case Local.PromptTooLong overflow -> throw ApiException.tooLong(call.field(), overflow, false);
             case Local.GenerationNews.Broken broken -> throw explain(broken);
         });
     }

@@ -18,7 +18,7 @@ final class OllamaEmbeddings {
         long begun = System.nanoTime();
         List<Local.Prompt> inputs = isEmpty(body.path("input")) ? List.of() : EmbeddingFields.inputs(body);
         int dimensions = Fields.whole(body, "dimensions", 0, 0, Integer.MAX_VALUE);
-        var request = new Local.Embed(null, inputs, EmbeddingFields.truncate(body, true), dimensions);
+        var request = EmbeddingFields.request(body, null, inputs, true, dimensions);
         return new EmbeddingCall("input", request, result -> {
             ObjectNode json = Replies.object().put("model", model);
             ArrayNode vectors = json.putArray("embeddings");
@@ -39,7 +39,7 @@ final class OllamaEmbeddings {
         List<Local.Prompt> inputs = isEmpty(body.path("prompt"))
                 ? List.of()
                 : List.of(new Local.Prompt.Text(Fields.text(body, "", "prompt")));
-        return new EmbeddingCall("prompt", new Local.Embed(null, inputs, true, 0), result -> {
+        return new EmbeddingCall("prompt", new Local.Embed(null, inputs, true, Integer.MAX_VALUE, 0), result -> {
             float[] vector = inputs.isEmpty() ? new float[0] : result.vectors().getFirst();
             return Replies.object().set("embedding", EmbeddingFields.numbers(vector));
         });

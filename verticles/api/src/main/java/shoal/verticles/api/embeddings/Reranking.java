@@ -23,7 +23,7 @@ final class Reranking {
         boolean returnDocuments = Fields.flag(body, "return_documents");
         List<Local.Prompt> inputs =
                 documents.stream().<Local.Prompt>map(Local.Prompt.Text::new).toList();
-        var request = new Local.Embed(query, inputs, EmbeddingFields.truncate(body, true), 0);
+        var request = EmbeddingFields.request(body, query, inputs, true, 0);
         return new EmbeddingCall("query and documents", request, result -> {
             List<Float> scores = result.vectors().stream().map(Pooling::score).toList();
             ObjectNode json = EmbeddingFields.listWithUsage(model, result);

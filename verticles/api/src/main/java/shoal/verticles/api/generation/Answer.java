@@ -31,6 +31,9 @@ public interface Answer {
 
     default void begin() {}
 
+    /** Comes before the steps of a token, if the client wants log probabilities. @param chances as for {@link #token} */
+    default void weighed(List<Local.TokenChance> chances) {}
+
     default void opened(Choice choice, Block block) {}
 
     void grew(Choice choice, Block block, String text);

@@ -3,18 +3,18 @@ package shoal.verticles.api.generation;
 import static shoal.verticles.api.http.Fields.flag;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
-import static shoal.verticles.api.http.Fields.text;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.Continuation;
-import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.bridge.model.text.reply.Documents;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.JsonNode;
@@ -31,7 +31,7 @@ public final class ChatFields {
     private ChatFields() {}
 
     /** @throws ApiException naming the field that is wrong */
-    public static Local.Prompt.Chat read(ObjectNode body) {
+    public static Local.Prompt.Chat read(ObjectNode body, Warnings warnings) {
         JsonNode messages = body.path("messages");
         if (!messages.isArray() || messages.isEmpty() || messages.size() > MAX_MESSAGES) {
             throw ApiException.wrong(
@@ -40,93 +40,95 @@ public final class ChatFields {
                             + (messages.isArray() ? "a list of " + messages.size() + " messages" : kind(messages))
                             + ", it must be a list of 1.." + MAX_MESSAGES + " messages");
         }
-        var list = new ArrayList<Object>();
-        for (int i = 0; i < messages.size(); i++) {
-            list.add(message(messages.get(i), "messages[" + i + "]"));
-        }
-        var tools = new ArrayList<Object>();
-        var names = new LinkedHashSet<String>();
-        for (JsonNode tool : Fields.list(body, "tools")) {
-            // Some templates take the function without its wrapper, and their users send it so.
-            boolean bare = tool.has("name") && !tool.has("function");
-            names.add(text(bare ? tool : tool.path("function"), "tools[" + tools.size() + "].function.", "name"));
-            tools.add(JSON.convertValue(tool, OBJECT));
-        }
-        return new Local.Prompt.Chat(
-                list,
-                tools.isEmpty() ? null : tools,
-                variables(body),
-                toolChoice(body, names),
+        MessageFields.normalise((ArrayNode) messages);
+        ToolFields tools = ToolFields.read(body);
+        List<?> offered = tools.offered().stream().map(ChatFields::map).toList();
+        var roles = new Local.Prompt.Chat(
+                messages.valueStream()
+                        .map(message -> Map.of("role", message.path("role").asString()))
+                        .toList(),
+                offered.isEmpty() ? null : offered,
+                variables(body, messages.get(messages.size() - 1)),
+                tools.choice(),
                 GrammarFields.schema(body));
+        int newest = roles.newest();
+        for (int i = 0; i < messages.size(); i++) {
+            MessageFields.readContent((ObjectNode) messages.get(i), "messages[" + i + "]", i < newest, warnings);
+        }
+        return roles.with(messages.valueStream().map(ChatFields::map).toList());
     }
 
-    /** Checks a message. The model's template decides later which form it takes. */
-    private static Map<String, @Nullable Object> message(JsonNode message, String path) {
-        if (!(message instanceof ObjectNode object) || !object.path("role").isString()) {
-            throw ApiException.wrong(path, path + " must be an object with a role and a content");
-        }
-        JsonNode content = object.path("content");
-        if (content instanceof ArrayNode parts) {
-            for (int i = 0; i < parts.size(); i++) {
-                JsonNode part = parts.get(i);
-                ObjectNode picture = PictureParts.read(part);
-                if (picture != null) {
-                    parts.set(i, picture);
-                } else if (!part.path("type").asString("").equals("text")
-                        || !part.path("text").isString()) {
-                    throw PictureParts.unknown(path + ".content", kind(part.path("type")));
-                }
-            }
-        } else if (isGiven(content) && !content.isString()) {
-            throw ApiException.wrong(path + ".content", path + ".content is " + kind(content) + ", it must be a text");
-        }
+    private static Map<String, @Nullable Object> map(JsonNode object) {
         return JSON.convertValue(object, OBJECT);
     }
 
-    private static ToolChoice toolChoice(ObjectNode body, Set<String> offered) {
-        JsonNode choice = body.path("tool_choice");
-        String name = choice.isObject() ? text(choice.path("function"), "tool_choice.function.", "name") : null;
-        ToolChoice.Mode mode = switch (name != null ? "required" : isGiven(choice) ? choice.asString("") : "auto") {
-            case "auto" -> ToolChoice.Mode.AUTO;
-            case "none" -> ToolChoice.Mode.NONE;
-            case "required", "any" -> ToolChoice.Mode.REQUIRED;
-            default ->
-                throw ApiException.wrong(
-                        "tool_choice",
-                        "tool_choice is " + kind(choice)
-                                + ", allowed are auto, none, required, and an object that names a tool");
-        };
-        if (mode == ToolChoice.Mode.REQUIRED && offered.isEmpty()) {
-            throw ApiException.wrong("tool_choice", "tool_choice requires a call, but tools offers no function");
+    /** Null if the request leaves it to the model. Some servers have a switch where OpenAI has levels. */
+    private static @Nullable String effort(ObjectNode body) {
+        for (JsonNode level : List.of(body.path("reasoning_effort"), body.at("/reasoning/effort"))) {
+            if (isGiven(level)) {
+                return level.asString("");
+            }
         }
-        if (name != null && !offered.contains(name)) {
-            throw ApiException.wrong(
-                    "tool_choice",
-                    "tool_choice names '" + name + "', but tools offers only " + String.join(", ", offered));
-        }
-        return new ToolChoice(
-                mode, name, !isGiven(body.path("parallel_tool_calls")) || flag(body, "parallel_tool_calls"));
+        return Stream.of("/enable_thinking", "/reasoning/enabled", "/thinking/type", "/thinking")
+                .map(body::at)
+                .filter(value -> value.isBoolean() || value.isString())
+                .map(value -> switch (value.asString()) {
+                    case "false", "disabled" -> "none";
+                    default -> value.asString();
+                })
+                .findFirst()
+                .orElse(null);
     }
 
-    private static Map<String, @Nullable Object> variables(ObjectNode body) {
+    private static boolean isContinued(ObjectNode body, JsonNode last) {
+        if (flag(body, Continuation.VARIABLE)) {
+            return true;
+        }
+        boolean isAnswer = last.path("role").asString().equals("assistant");
+        boolean opensNoTurn = isGiven(body.path("add_generation_prompt")) && !flag(body, "add_generation_prompt");
+        if (opensNoTurn && !isAnswer) {
+            throw ApiException.wrong(
+                    "add_generation_prompt",
+                    "add_generation_prompt is false, which needs a last message of the assistant to continue");
+        }
+        return isAnswer && (opensNoTurn || MessageFields.asksToBeContinued(last));
+    }
+
+    private static List<?> documents(ObjectNode body) {
+        var documents = new ArrayList<Object>();
+        for (JsonNode given : Fields.list(body, Documents.VARIABLE)) {
+            if (!given.isString() && !given.isObject()) {
+                throw ApiException.wrong(
+                        Documents.VARIABLE,
+                        "an entry of documents is " + kind(given) + ", it must be a text or an object");
+            }
+            documents.add(given.isString() ? Map.of("text", given.asString()) : map(given));
+        }
+        return documents;
+    }
+
+    private static Map<String, @Nullable Object> variables(ObjectNode body, JsonNode last) {
         var variables = new LinkedHashMap<String, @Nullable Object>();
-        JsonNode effort =
-                isGiven(body.path("reasoning_effort")) ? body.path("reasoning_effort") : body.at("/reasoning/effort");
-        if (isGiven(effort)) {
+        String effort = effort(body);
+        if (effort != null) {
             // Templates know three levels at most, and two names for the switch.
             variables.put(
                     "reasoning_effort",
-                    switch (effort.asString("")) {
+                    switch (effort) {
                         case "none", "minimal", "low" -> "low";
                         case "high", "xhigh", "max" -> "high";
                         default -> "medium";
                     });
-            boolean thinks = !effort.asString("").equals("none");
+            boolean thinks = !effort.equals("none");
             variables.put("enable_thinking", thinks);
             variables.put("thinking", thinks);
         }
-        if (flag(body, Continuation.VARIABLE)) {
+        if (isContinued(body, last)) {
             variables.put(Continuation.VARIABLE, true);
+        }
+        List<?> documents = documents(body);
+        if (!documents.isEmpty()) {
+            variables.put(Documents.VARIABLE, documents);
         }
         JsonNode further = body.path("chat_template_kwargs");
         if (isGiven(further)) {
@@ -134,7 +136,7 @@ public final class ChatFields {
                 throw ApiException.wrong(
                         "chat_template_kwargs", "chat_template_kwargs is " + kind(further) + ", it must be an object");
             }
-            variables.putAll(JSON.convertValue(further, OBJECT));
+            variables.putAll(map(further));
         }
         return variables;
     }

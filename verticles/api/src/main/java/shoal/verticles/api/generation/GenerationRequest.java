@@ -8,12 +8,15 @@ import static shoal.verticles.api.http.Fields.whole;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -21,11 +24,12 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * What a client wants generated, whichever API it speaks. Each vendor's package rewrites its body to OpenAI's fields, which are read
- * here. A field that would change the answer and is not supported is refused by name; other unknown fields are ignored.
+ * here. {@link shoal.verticles.api.http.FieldTable} has dealt with the fields that are not honoured.
  *
  * @param prompts one for each choice of the answer
  * @param maxTokens 0 for as many as fit
  * @param chosen the sampling settings that the client gave itself
+ * @param truncation null if a prompt that is too long is refused
  * @param scorePrompt whether the prompt's tokens get log probabilities too
  */
 public record GenerationRequest(
@@ -35,6 +39,8 @@ public record GenerationRequest(
         Sampling sampling,
         SamplingValues chosen,
         List<String> stop,
+        Local.EndTokens endTokens,
+        Local.@Nullable Truncation truncation,
         boolean stream,
         boolean logProbabilities,
         boolean scorePrompt) {
@@ -44,8 +50,8 @@ public record GenerationRequest(
     private static final int MAX_CHOICES = 1024;
 
     /** @throws ApiException naming the field that is wrong */
-    public static GenerationRequest chat(ObjectNode body) {
-        return of(body, List.of(ChatFields.read(body)), 0, false);
+    public static GenerationRequest chat(ObjectNode body, Warnings warnings) {
+        return of(body, List.of(ChatFields.read(body, warnings)), 0, false);
     }
 
     /** @throws ApiException naming the field that is wrong */
@@ -68,6 +74,8 @@ public record GenerationRequest(
                 SamplingFields.read(body, Math.max(0, logProbabilities)),
                 SamplingFields.chosen(body),
                 stop(body.path("stop")),
+                endTokens(body),
+                truncation(body, prompts.getFirst()),
                 flag(body, "stream"),
                 logProbabilities >= 0,
                 echo && logProbabilities >= 0);
@@ -96,6 +104,8 @@ public record GenerationRequest(
                 sampling.withSeed(sampling.seed() + choice % samplesPerPrompt),
                 chosen,
                 stop,
+                endTokens,
+                truncation,
                 logProbabilities,
                 scorePrompt,
                 user,
@@ -115,7 +125,25 @@ public record GenerationRequest(
             return whole(body, "logprobs", 0, 0, Sampling.MAX_LOGPROBS);
         }
         int top = whole(body, "top_logprobs", 0, 0, Sampling.MAX_LOGPROBS);
-        return flag(body, "logprobs") ? top : -1;
+        return (isGiven(asked) ? flag(body, "logprobs") : top > 0) ? top : -1;
+    }
+
+    private static Local.EndTokens endTokens(ObjectNode body) {
+        JsonNode further = body.path("stop_token_ids");
+        return new Local.EndTokens(
+                flag(body, "ignore_eos"),
+                isGiven(further) ? Set.copyOf(Fields.tokenIds(further, "stop_token_ids")) : Set.of());
+    }
+
+    private static Local.@Nullable Truncation truncation(ObjectNode body, Local.Prompt prompt) {
+        JsonNode side = body.path("truncation_side");
+        boolean keepsStart = side.asString("").equals("right") && !(prompt instanceof Local.Prompt.Chat);
+        if (isGiven(side) && !keepsStart && !side.asString("").equals("left")) {
+            throw ApiException.wrong(
+                    "truncation_side", "truncation_side is " + kind(side) + ", allowed are left, and for a text right");
+        }
+        int most = Fields.truncateAt(body);
+        return most == 0 ? null : new Local.Truncation(most, keepsStart);
     }
 
     private static List<String> stop(JsonNode stop) {

@@ -6,11 +6,13 @@ import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -40,14 +42,16 @@ public final class Generator {
     }
 
     /** @param translator runs on a worker */
-    public ModelRouter.Route route(Function<ObjectNode, Translation> translator) {
+    public ModelRouter.Route route(BiFunction<ObjectNode, Warnings, Translation> translator) {
         return (request, body, _) -> {
             boolean receipt = Fields.flag(body, "receipt");
-            return bodies.onWorker(() -> translator.apply(body)).compose(wanted -> generate(request, wanted, receipt));
+            return bodies.checked(request, body)
+                    .compose(warnings -> bodies.onWorker(() -> translator.apply(body, warnings))
+                            .compose(wanted -> generate(request, wanted, warnings, receipt)));
         };
     }
 
-    private Future<Void> generate(RoutingContext request, Translation wanted, boolean receipt) {
+    private Future<Void> generate(RoutingContext request, Translation wanted, Warnings warnings, boolean receipt) {
         if (request.response().closed()) {
             return Future.succeededFuture(); // The client left before its request was read.
         }
@@ -61,9 +65,15 @@ public final class Generator {
                 System.currentTimeMillis() / 1000,
                 wanted.form(),
                 streamed,
+                warnings,
                 request);
         request.response().closeHandler(_ -> run.leave());
         return run.start(wanted.request(), models.user(request), receipt).onSuccess(_ -> run.waits(waitingReason));
+    }
+
+    /** As {@link JsonBodies#checked}. */
+    public Future<Warnings> check(RoutingContext request, ObjectNode body) {
+        return bodies.checked(request, body);
     }
 
     /** @param reader runs on a worker */
@@ -75,7 +85,14 @@ public final class Generator {
     public void inheritStreams(Function<JsonNode, AnswerForm> forms) {
         shared.bus().answerLocally(Addresses.GENERATION_INHERITED, taken -> {
             JsonNode journal = JsonMapper.shared().readTree(taken.form());
-            new Run(shared, taken.id(), journal.path("created").asLong(0), forms.apply(journal), true, null)
+            new Run(
+                            shared,
+                            taken.id(),
+                            journal.path("created").asLong(0),
+                            forms.apply(journal),
+                            true,
+                            new Warnings(),
+                            null)
                     .inherit(taken.accepted());
             shared.streams().nobodyHears(taken.id());
             return Future.succeededFuture(true);

@@ -1,19 +1,22 @@
 package shoal.verticles.api.generation;
 
+import static shoal.verticles.api.http.Fields.flag;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.api.http.ApiException;
+import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Reads the fields of a request that constrain its answer: a grammar, or a JSON schema in OpenAI's or llama.cpp's form. */
+/** Reads the fields of a request that constrain its answer: a grammar, a list of choices, or a JSON schema. */
 final class GrammarFields {
     private static final JsonMapper JSON = JsonMapper.shared();
     private static final String FORMAT = "response_format";
@@ -21,34 +24,30 @@ final class GrammarFields {
             "; send \"response_format\": {\"type\": \"json_schema\", \"json_schema\": {\"schema\": …}}";
 
     /** Other APIs take a schema here. If it were ignored, the client would get free text without a word. */
-    private static final List<String> WRONG_PLACES = List.of(
-            "schema",
-            "format",
-            "guided_json",
-            "structured_outputs.json",
-            "text.format.schema",
-            "response_format.schema",
-            "response_format.json_schema");
+    private static final List<String> WRONG_PLACES =
+            List.of("schema", "format", "text.format.schema", "response_format.schema", "response_format.json_schema");
 
     private GrammarFields() {}
 
     /** What may be generated, in GBNF; empty for anything. */
     static String read(ObjectNode body) {
-        JsonNode gbnf = body.path("grammar");
+        JsonNode gbnf = either(body.path("grammar"), body.at("/structured_outputs/grammar"));
         if (isGiven(gbnf) && !gbnf.isString()) {
             throw ApiException.wrong("grammar", "grammar is " + kind(gbnf) + ", it must be a text in GBNF");
         }
-        JsonNode schema = body.path("json_schema");
+        JsonNode schema = ownSchema(body);
         JsonNode format = schemaOfFormat(body.path(FORMAT));
         List<String> given = Stream.of(
                         gbnf.asString(""),
+                        ofChoices(either(body.path("guided_choice"), body.at("/structured_outputs/choice"))),
                         isGiven(schema) ? ofSchema("json_schema", schema) : "",
                         isGiven(format) ? ofSchema(FORMAT, format) : "")
                 .filter(grammar -> !grammar.isEmpty())
                 .toList();
         if (given.size() > 1) {
             throw ApiException.wrong(
-                    "grammar", "of grammar, json_schema and response_format only one can say what may be generated");
+                    "grammar",
+                    "of grammar, json_schema, a list of choices and response_format only one can say what may be generated");
         }
         if (!given.isEmpty()) {
             return given.getFirst();
@@ -63,9 +62,41 @@ final class GrammarFields {
 
     /** The JSON schema that the answer must keep to, or null. */
     static @Nullable Object schema(ObjectNode body) {
-        JsonNode schema =
-                isGiven(body.path("json_schema")) ? body.path("json_schema") : schemaOfFormat(body.path(FORMAT));
+        JsonNode schema = either(ownSchema(body), schemaOfFormat(body.path(FORMAT)));
         return isGiven(schema) ? JSON.treeToValue(schema, Object.class) : null;
+    }
+
+    /** By llama.cpp's name or vLLM's. vLLM takes a schema's JSON text too. */
+    private static JsonNode ownSchema(ObjectNode body) {
+        JsonNode schema = either(body.path("json_schema"), body.at("/structured_outputs/json"));
+        if (!isGiven(schema) && flag(body.path("structured_outputs"), "json_object")) {
+            return JSON.createObjectNode().put("type", "object");
+        }
+        try {
+            return schema.isString() ? JSON.readTree(schema.asString()) : schema;
+        } catch (JacksonException noJson) {
+            throw ApiException.wrong("json_schema", "json_schema is " + kind(schema) + ", it must be a JSON schema");
+        }
+    }
+
+    private static JsonNode either(JsonNode first, JsonNode second) {
+        return isGiven(first) ? first : second;
+    }
+
+    private static String ofChoices(JsonNode choices) {
+        if (isGiven(choices) && !(choices.isArray() && choices.valueStream().allMatch(JsonNode::isString))) {
+            throw ApiException.wrong(
+                    "guided_choice",
+                    "guided_choice or structured_outputs.choice is " + kind(choices) + ", it must be a list of texts");
+        }
+        return choices.isEmpty()
+                ? ""
+                : choices.valueStream()
+                        .map(choice -> choice.asString()
+                                .codePoints()
+                                .mapToObj("\\U%08X"::formatted)
+                                .collect(Collectors.joining("", "\"", "\"")))
+                        .collect(Collectors.joining(" | ", "root ::= ", ""));
     }
 
     private static JsonNode schemaOfFormat(JsonNode format) {

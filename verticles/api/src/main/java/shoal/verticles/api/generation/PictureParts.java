@@ -2,17 +2,17 @@ package shoal.verticles.api.generation;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Rewrites each vendor's picture to the one part that the coordinator reads: {@code {"type": "image_url", "image_url": URL}}. */
 public final class PictureParts {
-    private static final List<String> TYPES = List.of("image_url", "input_image", "image");
+    private static final List<String> TYPES = List.of("image_url", "input_image", "image", "computer_screenshot");
 
-    /** Where OpenAI's chat, its Responses and Anthropic keep the URL or the base64. */
-    private static final List<String> PLACES = List.of("/image_url/url", "/image_url", "/source/data", "/source/url");
+    /** Where OpenAI's chat, its Responses, Anthropic and MCP keep the URL or the base64. */
+    private static final List<String> PLACES =
+            List.of("/image_url/url", "/image_url", "/source/data", "/source/url", "/data");
 
     private PictureParts() {}
 
@@ -35,12 +35,5 @@ public final class PictureParts {
                         .findFirst()
                         .map(url -> of(url.asString()))
                         .orElse(null);
-    }
-
-    static ApiException unknown(String path, String type) {
-        return ApiException.wrong(
-                path,
-                path + " has a part of type " + type
-                        + " that is not understood; send texts, and pictures as data URLs");
     }
 }

@@ -16,6 +16,7 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -31,6 +32,7 @@ final class Run {
     private final long createdSeconds;
     private final AnswerForm form;
     private final boolean streamed;
+    private final Warnings warnings;
     /** Null for an answer that another coordinator began. */
     private final @Nullable RoutingContext request;
 
@@ -44,6 +46,7 @@ final class Run {
     private int endedChoices;
     private boolean wantsReceipts;
     private boolean lacksNodes;
+    private boolean hasSent;
     private boolean over;
 
     Run(
@@ -52,12 +55,14 @@ final class Run {
             long createdSeconds,
             AnswerForm form,
             boolean streamed,
+            Warnings warnings,
             @Nullable RoutingContext request) {
         this.shared = shared;
         this.id = id;
         this.createdSeconds = createdSeconds;
         this.form = form;
         this.streamed = streamed;
+        this.warnings = warnings;
         this.request = request;
         log = new EventLog(form.framing());
         receipts = new AnswerReceipts(log::add);
@@ -99,7 +104,8 @@ final class Run {
                         case Local.PromptTooLong overflow ->
                             started.fail(ApiException.tooLong(
                                     wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
-                                    overflow));
+                                    overflow,
+                                    wanted.truncation() != null));
                         case Local.GenerationAccepted accepted -> {
                             accepted(accepted);
                             startNext(wanted, user, started);
@@ -132,6 +138,7 @@ final class Run {
     }
 
     private void accepted(Local.GenerationAccepted accepted) {
+        accepted.warnings().forEach(warnings::add);
         shared.metrics().prompt(accepted.promptTokens());
         choices.add(new Choice(choices.size(), generation(choices.size()), accepted));
     }
@@ -142,7 +149,8 @@ final class Run {
         Answer begun = form.writer().apply(new Answer.Source(id, createdSeconds, choices, event -> {
             if (streamed) {
                 timer.wrote();
-                receipts.send(event);
+                receipts.send(hasSent ? event : warnings.addTo(event));
+                hasSent = true;
             }
         }));
         answer = begun;
@@ -198,6 +206,9 @@ final class Run {
             case Local.GenerationNews.PromptScored scores -> choice.scored(scores);
             case Local.GenerationNews.Piece piece -> {
                 shared.metrics().token();
+                if (!piece.chances().isEmpty()) {
+                    current.weighed(piece.chances());
+                }
                 choice.add(piece, current);
             }
             case Local.GenerationNews.Ended ended -> {
@@ -219,7 +230,7 @@ final class Run {
             log.end();
             shared.streams().over(id);
         } else {
-            Replies.write(Objects.requireNonNull(request), 200, whole);
+            Replies.write(Objects.requireNonNull(request), 200, warnings.addTo(whole));
         }
     }
 

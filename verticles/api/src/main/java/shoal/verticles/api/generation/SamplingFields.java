@@ -1,6 +1,5 @@
 package shoal.verticles.api.generation;
 
-import static shoal.verticles.api.http.Fields.flag;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 import static shoal.verticles.api.http.Fields.number;
@@ -28,11 +27,10 @@ final class SamplingFields {
      * @throws ApiException naming the field that is wrong
      */
     static Sampling read(ObjectNode body, int logprobs) {
-        refuseWhatThereIsNot(body);
         try {
             return new Sampling(
                     number(body, "temperature", number(body, "default_temperature", 1, 0, 2), 0, 2),
-                    whole(body, "top_k", 0, 0, Sampling.MAX_TOP_K),
+                    Math.max(0, whole(body, "top_k", 0, -1, Sampling.MAX_TOP_K)), // vLLM's -1 is off too.
                     number(body, "top_p", 1, 0, 1),
                     number(body, "min_p", 0, 0, 1),
                     number(body, "typical_p", 1, 0, 1),
@@ -71,7 +69,8 @@ final class SamplingFields {
         for (Setting setting : Setting.values()) {
             JsonNode value = body.path(field(setting));
             if (isGiven(value)) {
-                values.put(setting, (float) value.asDouble());
+                values.put(
+                        setting, (float) (setting == Setting.TOP_K ? Math.max(0, value.asDouble()) : value.asDouble()));
             }
         }
         return new SamplingValues(values);
@@ -85,21 +84,6 @@ final class SamplingFields {
             case TOP_K, TOP_P, MIN_P, XTC_PROBABILITY, XTC_THRESHOLD, MIROSTAT, MIROSTAT_TAU, MIROSTAT_ETA ->
                 setting.key();
         };
-    }
-
-    /** Steps of llama.cpp's server that would change the answer; clients may send the values that turn them off. */
-    private static void refuseWhatThereIsNot(ObjectNode body) {
-        for (String name : List.of("dynatemp_range", "top_n_sigma")) {
-            if (number(body, name, 0, -Float.MAX_VALUE, Float.MAX_VALUE) > 0) {
-                throw ApiException.wrong(name, name + " is not supported; leave it out");
-            }
-        }
-        if (flag(body, "ignore_eos")) {
-            throw ApiException.wrong("ignore_eos", "ignore_eos is not supported; leave it out");
-        }
-        if (isGiven(body.path("samplers"))) {
-            throw ApiException.wrong("samplers", "samplers is not supported: the order of the steps is fixed");
-        }
     }
 
     private static Sampling.@Nullable Mirostat mirostat(ObjectNode body) {

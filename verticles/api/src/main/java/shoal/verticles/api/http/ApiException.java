@@ -48,15 +48,20 @@ public final class ApiException extends RuntimeException {
         return of(503, "service_unavailable", message);
     }
 
-    /** Agents match this wording to decide that they must compact their conversation. */
-    public static ApiException tooLong(String parameter, Local.PromptTooLong overflow) {
+    /**
+     * Agents match this wording to decide that they must compact their conversation.
+     *
+     * @param truncated whether all that may be left out has been
+     */
+    public static ApiException tooLong(String parameter, Local.PromptTooLong overflow, boolean truncated) {
         return new ApiException(
                 400,
                 "context_length_exceeded",
                 parameter,
                 "This model's maximum context length is " + overflow.contextLength() + " tokens. However, your "
                         + parameter + " resulted in " + overflow.promptTokens()
-                        + " tokens. Please reduce the length of the " + parameter + ".",
+                        + " tokens. Please reduce the length of the " + parameter + "."
+                        + (truncated ? " The system prompt and the newest turn are never truncated." : ""),
                 overflow);
     }
 

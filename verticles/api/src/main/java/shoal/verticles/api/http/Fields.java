@@ -73,6 +73,12 @@ public final class Fields {
         return value.valueStream().map(JsonNode::asInt).toList();
     }
 
+    /** Reads vLLM's {@code truncate_prompt_tokens}: 0 if it is left out, and the largest int for its -1, which means the context. */
+    public static int truncateAt(JsonNode body) {
+        int most = whole(body, "truncate_prompt_tokens", 0, -1, Integer.MAX_VALUE);
+        return most < 0 ? Integer.MAX_VALUE : most;
+    }
+
     /** A value, short enough for an error message. */
     public static String kind(JsonNode value) {
         if (value.isMissingNode()) {

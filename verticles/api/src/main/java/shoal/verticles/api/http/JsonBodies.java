@@ -63,6 +63,12 @@ public final class JsonBodies {
         return onWorker(() -> object(body));
     }
 
+    /** Holds a body against the {@link FieldTable} of its route, which may change it. */
+    public Future<Warnings> checked(RoutingContext request, ObjectNode body) {
+        String route = request.currentRoute().getPath();
+        return onWorker(() -> FieldTable.of(route).apply(body));
+    }
+
     public <T> Future<T> onWorker(Callable<T> work) {
         return readers.executeBlocking(work, false);
     }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
+import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
@@ -18,6 +19,8 @@ final class OllamaAnswer implements Answer {
     private final boolean chat;
     private final StringBuilder content = new StringBuilder();
     private final List<ObjectNode> calls = new ArrayList<>();
+    private final List<ObjectNode> chances = new ArrayList<>();
+    private int sentChances;
 
     OllamaAnswer(Answer.Source source, boolean chat) {
         this.source = source;
@@ -25,10 +28,28 @@ final class OllamaAnswer implements Answer {
     }
 
     @Override
+    public void weighed(List<Local.TokenChance> token) {
+        chances.add(Chances.entry(token));
+    }
+
+    /** A line has the log probabilities of all tokens since the last one, for not each token shows something. */
+    private void send(ObjectNode line) {
+        source.send(withChances(line, sentChances));
+        sentChances = chances.size();
+    }
+
+    private ObjectNode withChances(ObjectNode line, int from) {
+        if (from < chances.size()) {
+            line.putArray("logprobs").addAll(chances.subList(from, chances.size()));
+        }
+        return line;
+    }
+
+    @Override
     public void grew(Choice choice, Block block, String text) {
         switch (block.kind()) {
             case TEXT -> say(text);
-            case THOUGHT -> source.send(line(source.model(), chat, "", text, List.of()));
+            case THOUGHT -> send(line(source.model(), chat, "", text, List.of()));
             case CALL -> {}
         }
     }
@@ -43,7 +64,7 @@ final class OllamaAnswer implements Answer {
                     .put("name", block.tool())
                     .set("arguments", arguments);
             calls.add(call);
-            source.send(line(source.model(), chat, "", "", List.of(call)));
+            send(line(source.model(), chat, "", "", List.of(call)));
         } else if (block.kind() == Block.Kind.CALL) {
             say(block.brokenCall());
         }
@@ -51,7 +72,7 @@ final class OllamaAnswer implements Answer {
 
     private void say(String text) {
         content.append(text);
-        source.send(line(source.model(), chat, text, "", List.of()));
+        send(line(source.model(), chat, text, "", List.of()));
     }
 
     @Override
@@ -67,8 +88,8 @@ final class OllamaAnswer implements Answer {
                 .put("prompt_eval_duration", ended.firstTokenMicros() * 1000)
                 .put("eval_count", ended.tokens())
                 .put("eval_duration", (ended.totalMicros() - ended.firstTokenMicros()) * 1000);
-        source.send(line(source.model(), chat, "", "", List.of()).setAll(end));
-        return line(source.model(), chat, content.toString(), choice.text(Block.Kind.THOUGHT), calls)
+        send(line(source.model(), chat, "", "", List.of()).setAll(end));
+        return withChances(line(source.model(), chat, content.toString(), choice.text(Block.Kind.THOUGHT), calls), 0)
                 .setAll(end);
     }
 

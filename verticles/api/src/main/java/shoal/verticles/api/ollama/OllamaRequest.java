@@ -12,12 +12,15 @@ import java.util.List;
 import java.util.Objects;
 import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.ChatBody;
+import shoal.verticles.api.generation.Contents;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.MessageFields;
 import shoal.verticles.api.generation.PictureParts;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -30,7 +33,7 @@ final class OllamaRequest {
 
     private OllamaRequest() {}
 
-    static Translation chat(ObjectNode body) {
+    static Translation chat(ObjectNode body, Warnings warnings) {
         ChatBody chat = settings(body);
         // Ollama's calls need no ids: results come in the order of the calls.
         var unanswered = new ArrayDeque<String>();
@@ -38,19 +41,22 @@ final class OllamaRequest {
         for (int i = 0; i < messages.size(); i++) {
             message(chat, messages.get(i), i, unanswered);
         }
-        return translation(GenerationRequest.chat(chat.json().set("tools", body.path("tools"))), true);
+        // A schema describes a whole answer, so with one the model begins a new message.
+        if (!chat.json().hasNonNull("json_schema") && !chat.json().hasNonNull("response_format")) {
+            chat.continueAnswer();
+        }
+        return translation(GenerationRequest.chat(chat.json().set("tools", body.path("tools")), warnings), true);
     }
 
     private static void message(ChatBody chat, JsonNode message, int index, Deque<String> unanswered) {
         String path = "messages[" + index + "].";
-        String role = text(message, path, "role");
-        String content = ChatBody.joined(message.path("content"), path + "content");
+        String role = MessageFields.role(message, path);
+        JsonNode content = withImages(message, message.path("content"));
 
         switch (role) {
             case "assistant" -> {
-                refuse(message, "images", "put pictures into a user's message");
-                chat.thought(ChatBody.joined(message.path("thinking"), path + "thinking"));
-                chat.assistantText(content);
+                chat.thought(Contents.thought(message));
+                chat.message(role, content, path + "content");
                 unanswered.clear();
                 for (JsonNode call : list(message, "tool_calls")) {
                     unanswered.add(call.path("id").asString("call_" + index + "_" + unanswered.size()));
@@ -65,39 +71,42 @@ final class OllamaRequest {
                         message.path("tool_call_id")
                                 .asString(Objects.requireNonNullElse(unanswered.poll(), "call_" + index)),
                         "",
-                        withImages(message, content),
+                        content,
                         path + "content");
                 if (message.path("tool_name").isString()) {
                     result.set("name", message.path("tool_name"));
                 }
             }
-            default -> chat.message(role, withImages(message, content), path + "content");
+            default -> chat.message(role, content, path + "content");
         }
     }
 
     /** @param raw whether the prompt is continued as it is, without the chat template */
-    static Translation generate(ObjectNode body, boolean raw) {
+    static Translation generate(ObjectNode body, boolean raw, Warnings warnings) {
 
         refuse(body, "suffix", "put all text into prompt");
-        refuse(body, "template", "send the finished prompt with raw: true");
-        refuse(body, "context", "send the conversation to /api/chat");
         ChatBody chat = settings(body);
         String prompt = text(body, "", "prompt");
+        String system = Contents.text(body.path("system"), "system");
         if (raw) {
+            if (flag(body, "raw")) {
+                refuse(body, "system", "it needs the chat template, so leave raw out");
+            } else if (!system.isEmpty()) {
+                prompt = system + "\n\n" + prompt; // The model has no template.
+            }
             refuse(body, "images", "pictures need the chat template, so leave raw out");
             return translation(
                     GenerationRequest.of(chat.json(), List.of(new Local.Prompt.Text(prompt)), 0, false), false);
         }
-        String system = ChatBody.joined(body.path("system"), "system");
         if (!system.isEmpty()) {
             chat.message("system", system);
         }
-        chat.message("user", withImages(body, prompt), "prompt");
-        return translation(GenerationRequest.chat(chat.json()), false);
+        chat.message("user", withImages(body, body.path("prompt")), "prompt");
+        return translation(GenerationRequest.chat(chat.json(), warnings), false);
     }
 
     /** Ollama puts a message's pictures before its text. */
-    private static JsonNode withImages(JsonNode message, String text) {
+    private static JsonNode withImages(JsonNode message, JsonNode content) {
         ArrayNode parts = JsonMapper.shared().createArrayNode();
         for (JsonNode image : list(message, "images")) {
             if (!image.isString()) {
@@ -105,7 +114,10 @@ final class OllamaRequest {
             }
             parts.add(PictureParts.of(image.asString()));
         }
-        return parts.add(PictureParts.text(text));
+        if (parts.isEmpty()) {
+            return content;
+        }
+        return content instanceof ArrayNode more ? parts.addAll(more) : isGiven(content) ? parts.add(content) : parts;
     }
 
     private static ChatBody settings(ObjectNode body) {
@@ -122,11 +134,15 @@ final class OllamaRequest {
                 "max_tokens",
                 options.path("num_predict").asInt(0) == FILL_CONTEXT
                         ? 0
-                        : GenerationRequest.tokenLimit(options, "num_predict", 0));
+                        : GenerationRequest.tokenLimit(
+                                options, "num_predict", GenerationRequest.tokenLimit(json, "max_tokens", 0)));
+        if (!json.hasNonNull("truncate_prompt_tokens") && (!isGiven(body.path("truncate")) || flag(body, "truncate"))) {
+            json.put("truncate_prompt_tokens", -1);
+        }
         JsonNode think = body.path("think");
         if (think.isBoolean()) {
             json.put("reasoning_effort", think.asBoolean() ? "medium" : "none");
-        } else {
+        } else if (isGiven(think)) {
             json.set("reasoning_effort", think);
         }
         JsonNode format = body.path("format");

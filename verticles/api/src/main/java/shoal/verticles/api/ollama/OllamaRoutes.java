@@ -62,7 +62,9 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
             return loaded(request, model, false);
         }
         boolean raw = flag(body, "raw") || model.facts().chatTemplate().isEmpty();
-        return generator.route(given -> OllamaRequest.generate(given, raw)).answer(request, body, model);
+        return generator
+                .route((given, warnings) -> OllamaRequest.generate(given, raw, warnings))
+                .answer(request, body, model);
     }
 
     /** A request without a prompt asks Ollama to load the model. */

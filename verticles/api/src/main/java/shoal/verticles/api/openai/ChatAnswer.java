@@ -1,12 +1,13 @@
 package shoal.verticles.api.openai;
 
-import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
+import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.json.JsonMapper;
@@ -32,10 +33,32 @@ final class ChatAnswer extends CompletionAnswer {
 
     @Override
     public void opened(Choice choice, Block block) {
-        if (block.kind() == Block.Kind.CALL) {
-            delta.withArrayProperty("tool_calls")
-                    .add(call(block).put("index", choice.calls().size() - 1));
+        if (block.kind() != Block.Kind.CALL) {
+            return;
         }
+        if (options.functions()) {
+            delta.set("function_call", call(block).get("function"));
+        } else if (!isCustom(block)) {
+            announce(block, choice.calls().size() - 1);
+        }
+    }
+
+    /** A custom tool's text is known only when its arguments are whole. */
+    @Override
+    public void closed(Block block) {
+        if (isCustom(block)) {
+            source.choices().stream()
+                    .filter(choice -> choice.calls().contains(block))
+                    .forEach(choice -> announce(block, choice.calls().indexOf(block)));
+        }
+    }
+
+    private void announce(Block block, int index) {
+        delta.withArrayProperty("tool_calls").add(call(block).put("index", index));
+    }
+
+    private boolean isCustom(Block block) {
+        return block.kind() == Block.Kind.CALL && options.customTools().contains(block.tool());
     }
 
     @Override
@@ -44,11 +67,15 @@ final class ChatAnswer extends CompletionAnswer {
             case TEXT -> append(delta, "content", text);
             case THOUGHT -> append(delta, "reasoning_content", text);
             case CALL -> {
-                ArrayNode calls = delta.withArrayProperty("tool_calls");
-                if (calls.isEmpty()) {
-                    calls.addObject().put("index", choice.calls().size() - 1);
+                if (options.functions()) {
+                    append(delta.withObjectProperty("function_call"), "arguments", text);
+                } else if (!isCustom(block)) {
+                    ArrayNode calls = delta.withArrayProperty("tool_calls");
+                    if (calls.isEmpty()) {
+                        calls.addObject().put("index", choice.calls().size() - 1);
+                    }
+                    append(calls.get(calls.size() - 1).withObjectProperty("function"), "arguments", text);
                 }
-                append(calls.get(calls.size() - 1).withObjectProperty("function"), "arguments", text);
             }
         }
     }
@@ -60,9 +87,7 @@ final class ChatAnswer extends CompletionAnswer {
     @Override
     public void token(Choice choice, List<Local.TokenChance> chances) {
         if (options.logProbabilities()) {
-            ObjectNode token = chance(chances.getFirst());
-            token.putArray("top_logprobs")
-                    .addAll(chances.stream().skip(1).map(ChatAnswer::chance).toList());
+            ObjectNode token = Chances.entry(chances);
             logProbabilities(choice).add(token);
             ObjectNode fields = takeDelta();
             fields.putObject("logprobs").putArray("content").add(token);
@@ -88,7 +113,12 @@ final class ChatAnswer extends CompletionAnswer {
         if (!thoughts.isEmpty()) {
             message.put("reasoning_content", thoughts);
         }
-        choice.calls().forEach(block -> message.withArrayProperty("tool_calls").add(call(block)));
+        if (options.functions() && !choice.calls().isEmpty()) {
+            message.set("function_call", call(choice.calls().getFirst()).get("function"));
+        } else {
+            choice.calls()
+                    .forEach(block -> message.withArrayProperty("tool_calls").add(call(block)));
+        }
         if (options.logProbabilities()) {
             fields.putObject("logprobs").set("content", logProbabilities(choice));
         }
@@ -105,20 +135,14 @@ final class ChatAnswer extends CompletionAnswer {
         return logProbabilities.computeIfAbsent(choice, _ -> JsonMapper.shared().createArrayNode());
     }
 
-    private static ObjectNode call(Block block) {
-        ObjectNode call = Replies.object().put("id", "call_" + block.id()).put("type", "function");
-        call.putObject("function").put("name", block.tool()).put("arguments", block.text());
+    private ObjectNode call(Block block) {
+        String type = isCustom(block) ? "custom" : "function";
+        ObjectNode call = Replies.object().put("id", "call_" + block.id()).put("type", type);
+        call.putObject(type)
+                .put("name", block.tool())
+                .put(
+                        isCustom(block) ? "input" : "arguments",
+                        isCustom(block) ? ToolFields.customInput(block) : block.text());
         return call;
-    }
-
-    private static ObjectNode chance(Local.TokenChance chance) {
-        ObjectNode entry = Replies.object()
-                .put("token", new String(chance.bytes(), StandardCharsets.UTF_8))
-                .put("logprob", chance.logProbability());
-        ArrayNode bytes = entry.putArray("bytes");
-        for (byte value : chance.bytes()) {
-            bytes.add(value & 0xFF);
-        }
-        return entry;
     }
 }

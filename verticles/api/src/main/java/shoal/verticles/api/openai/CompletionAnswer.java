@@ -1,5 +1,6 @@
 package shoal.verticles.api.openai;
 
+import java.util.Set;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Choice;
 import shoal.verticles.api.http.ApiException;
@@ -11,7 +12,16 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** What text and chat completions share: the envelope, the usage, and {@code shoal}, which tells which nodes computed the answer. */
 abstract class CompletionAnswer implements Answer {
-    record Options(boolean usageInStream, boolean logProbabilities, int samplesPerPrompt) {}
+    /**
+     * @param functions whether a call has the form that goes with OpenAI's older {@code functions}
+     * @param customTools the names of the tools that take free text
+     */
+    record Options(
+            boolean usageInStream,
+            boolean logProbabilities,
+            int samplesPerPrompt,
+            boolean functions,
+            Set<String> customTools) {}
 
     final Answer.Source source;
     final Options options;
@@ -64,18 +74,18 @@ abstract class CompletionAnswer implements Answer {
                 .put("model", source.model());
     }
 
-    private static ObjectNode entry(Choice choice, boolean last) {
+    private ObjectNode entry(Choice choice, boolean last) {
         return Replies.object()
                 .put("index", choice.index())
                 .put("finish_reason", last ? finishReason(choice) : null)
                 .putNull("logprobs");
     }
 
-    private static String finishReason(Choice choice) {
+    private String finishReason(Choice choice) {
         if (!choice.ended().stopped()) {
             return "length";
         }
-        return choice.calls().isEmpty() ? "stop" : "tool_calls";
+        return choice.calls().isEmpty() ? "stop" : options.functions() ? "function_call" : "tool_calls";
     }
 
     private ObjectNode usage() {

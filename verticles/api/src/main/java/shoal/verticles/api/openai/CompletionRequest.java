@@ -6,14 +6,18 @@ import static shoal.verticles.api.http.Fields.kind;
 import static shoal.verticles.api.http.Fields.text;
 
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.Warnings;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -24,8 +28,8 @@ final class CompletionRequest {
 
     private CompletionRequest() {}
 
-    static Translation chat(ObjectNode body) {
-        return translation(body, GenerationRequest.chat(body), true, TextAnswer.Echo.NONE);
+    static Translation chat(ObjectNode body, Warnings warnings) {
+        return translation(body, GenerationRequest.chat(body, warnings), true, TextAnswer.Echo.NONE);
     }
 
     static Translation completion(ObjectNode body) {
@@ -70,17 +74,28 @@ final class CompletionRequest {
         if (resumable && !echo.prompts().isEmpty()) {
             throw ApiException.wrong("echo", "a stream with echo is not resumable; leave one of them out");
         }
+        Set<String> customTools = body.path("tools")
+                .valueStream()
+                .filter(tool -> chat && ToolFields.isCustom(tool))
+                .map(tool -> ToolFields.function(tool, "tools[].").path("name").asString())
+                .collect(Collectors.toSet());
+        if (resumable && !customTools.isEmpty()) {
+            throw ApiException.wrong("tools", "a stream with custom tools is not resumable; leave one of them out");
+        }
         var options = new CompletionAnswer.Options(
                 request.stream() && flag(stream, "include_usage"),
                 request.logProbabilities(),
-                request.samplesPerPrompt());
+                request.samplesPerPrompt(),
+                chat && ToolFields.areFunctions(body),
+                customTools);
         return new Translation(request, form(chat, options, echo, resumable));
     }
 
     static AnswerForm inherited(JsonNode journal) {
         return form(
                 flag(journal, "chat"),
-                new CompletionAnswer.Options(flag(journal, "usage"), flag(journal, "chances"), 1),
+                new CompletionAnswer.Options(
+                        flag(journal, "usage"), flag(journal, "chances"), 1, flag(journal, "functions"), Set.of()),
                 TextAnswer.Echo.NONE,
                 true);
     }
@@ -90,7 +105,8 @@ final class CompletionRequest {
         ObjectNode journal = Replies.object()
                 .put("chat", chat)
                 .put("usage", options.usageInStream())
-                .put("chances", options.logProbabilities());
+                .put("chances", options.logProbabilities())
+                .put("functions", options.functions());
         return new AnswerForm(
                 chat ? "chatcmpl-" : "cmpl-",
                 Framing.NUMBERED_EVENTS,

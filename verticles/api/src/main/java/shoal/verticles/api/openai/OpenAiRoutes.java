@@ -13,9 +13,15 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     public void mount(Router router) {
         var store = new ResponseStore(ResponseStore.CAPACITY);
         router.post("/v1/chat/completions").handler(models.to(generator.route(CompletionRequest::chat)));
-        router.post("/v1/completions").handler(models.to(generator.route(CompletionRequest::completion)));
+        router.post("/v1/completions")
+                .handler(models.to(generator.route((body, _) -> CompletionRequest.completion(body))));
+        var sharing = new ResponseSharing(store, models);
+        ModelRouter.Route respond =
+                generator.route((body, warnings) -> new ResponseRequest(body, store, warnings).translate());
         router.post("/v1/responses")
-                .handler(models.to(generator.route(body -> new ResponseRequest(body, store).translate())));
+                .handler(models.to((request, body, model) ->
+                        sharing.fetch(body).compose(_ -> respond.answer(request, body, model))));
+        router.get(ResponseSharing.PATH + ":id").handler(sharing::tell);
         router.get("/v1/models").handler(this::listModels);
         router.get("/v1/models/:id")
                 .handler(request -> models.find(request, request.pathParam("id"))

@@ -3,11 +3,11 @@ package shoal.verticles.api.openai;
 import java.util.List;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
+import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
-import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -17,6 +17,11 @@ final class ResponseAnswer implements Answer {
     private final Answer.Source source;
     private final ResponseRequest request;
     private final ArrayNode output = JsonMapper.shared().createArrayNode();
+
+    /** Of the open block's tokens, and of those that have shown nothing yet. */
+    private final ArrayNode chances = output.arrayNode();
+
+    private ArrayNode unsent = output.arrayNode();
     private int sequence;
     private int reasoningTokens;
 
@@ -39,6 +44,11 @@ final class ResponseAnswer implements Answer {
     }
 
     @Override
+    public void weighed(List<Local.TokenChance> token) {
+        unsent.add(Chances.entry(token));
+    }
+
+    @Override
     public void opened(Choice choice, Block block) {
         source.send(
                 event("output_item.added").put("output_index", block.index()).set("item", item(block, false)));
@@ -52,13 +62,16 @@ final class ResponseAnswer implements Answer {
 
     @Override
     public void grew(Choice choice, Block block, String text) {
+        ArrayNode own = unsent;
+        unsent = output.arrayNode();
+        chances.addAll(own);
         switch (block.kind()) {
             case TEXT ->
-                source.send(event("output_text.delta", block).put("delta", text).set("logprobs", output.arrayNode()));
+                source.send(event("output_text.delta", block).put("delta", text).set("logprobs", own));
             case THOUGHT ->
                 source.send(event("reasoning_summary_text.delta", block).put("delta", text));
             case CALL -> {
-                if (!request.tool(block.tool()).custom()) {
+                if (request.tool(block.tool()).kind() == ResponseTool.Kind.FUNCTION) {
                     source.send(event("function_call_arguments.delta", block).put("delta", text));
                 }
             }
@@ -72,7 +85,7 @@ final class ResponseAnswer implements Answer {
             case TEXT -> {
                 source.send(event("output_text.done", block)
                         .put("text", block.text())
-                        .set("logprobs", output.arrayNode()));
+                        .set("logprobs", chances.deepCopy()));
                 source.send(event("content_part.done", block).set("part", part(block)));
             }
             case THOUGHT -> {
@@ -80,16 +93,18 @@ final class ResponseAnswer implements Answer {
                 source.send(event("reasoning_summary_part.done", block).set("part", part(block)));
             }
             case CALL -> {
-                if (request.tool(block.tool()).custom()) {
+                ResponseTool.Kind kind = request.tool(block.tool()).kind();
+                if (kind == ResponseTool.Kind.CUSTOM) {
                     source.send(event("custom_tool_call_input.delta", block).set("delta", item.get("input")));
                     source.send(event("custom_tool_call_input.done", block).set("input", item.get("input")));
-                } else {
+                } else if (kind == ResponseTool.Kind.FUNCTION) {
                     source.send(event("function_call_arguments.done", block)
                             .put("arguments", block.text())
                             .set("name", item.get("name")));
                 }
             }
         }
+        chances.removeAll();
         output.add(item);
         source.send(event("output_item.done").put("output_index", block.index()).set("item", item));
     }
@@ -176,31 +191,18 @@ final class ResponseAnswer implements Answer {
     }
 
     private ObjectNode call(ObjectNode item, Block block, boolean done) {
-        ResponseRequest.Tool tool = request.tool(block.tool());
-        JsonNode arguments = block.arguments();
-        item.put("call_id", "call_" + block.id()).put("name", tool.name());
-        if (!tool.namespace().isEmpty()) {
-            item.put("namespace", tool.namespace());
-        }
-        if (done && arguments == null) {
+        if (done && block.arguments() == null) {
             item.put("status", "incomplete");
         }
-        return tool.custom()
-                ? item.put("type", "custom_tool_call")
-                        .put(
-                                "input",
-                                arguments == null
-                                        ? block.text()
-                                        : arguments.path("input").asString(block.text()))
-                : item.put("type", "function_call").put("arguments", block.text());
+        return request.tool(block.tool()).write(item.put("call_id", "call_" + block.id()), block);
     }
 
-    private static ObjectNode part(Block block) {
+    private ObjectNode part(Block block) {
         ObjectNode part = Replies.object().put("text", block.text());
         return block.kind() == Block.Kind.THOUGHT
                 ? part.put("type", "summary_text")
                 : part.put("type", "output_text")
                         .set("annotations", part.arrayNode())
-                        .set("logprobs", part.arrayNode());
+                        .set("logprobs", chances.deepCopy());
     }
 }

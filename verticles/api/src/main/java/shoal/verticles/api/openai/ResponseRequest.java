@@ -1,6 +1,5 @@
 package shoal.verticles.api.openai;
 
-import static shoal.verticles.api.http.Fields.flag;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 import static shoal.verticles.api.http.Fields.list;
@@ -12,12 +11,16 @@ import java.util.Map;
 import java.util.stream.Stream;
 import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.ChatBody;
+import shoal.verticles.api.generation.Contents;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.MessageFields;
+import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.http.Warnings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -25,57 +28,96 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Translates one body of {@code /v1/responses}. */
 final class ResponseRequest {
-    /** A custom tool takes free text. Chat templates know only functions, so it becomes one with a single argument. */
-    private static final JsonNode CUSTOM_PARAMETERS = JsonMapper.shared().readTree("""
-        {"type": "object", "properties": {"input": {"type": "string"}}, "required": ["input"]}""");
-
-    /** A tool as the client knows it. @param namespace empty for none */
-    record Tool(String name, String namespace, boolean custom) {
-        String functionName() {
-            return namespace.isEmpty() ? name : namespace + "__" + name;
-        }
-    }
-
     private final ObjectNode body;
+    private final Warnings warnings;
     private final ResponseStore store;
     private final ChatBody chat;
-    private final Map<String, Tool> tools = new HashMap<>();
+    private final Map<String, ResponseTool> tools = new HashMap<>();
     private final ArrayNode conversation = JsonMapper.shared().createArrayNode();
     private long recalledChars;
 
-    ResponseRequest(ObjectNode body, ResponseStore store) {
+    ResponseRequest(ObjectNode body, ResponseStore store, Warnings warnings) {
+        this.warnings = warnings;
         this.body = body;
         this.store = store;
         chat = new ChatBody(body);
     }
 
     Translation translate() {
-        if (flag(body, "background") || isGiven(body.path("conversation"))) {
-            throw ApiException.refused(
-                    "background and conversation are not supported; wait for the answer, and use previous_response_id");
-        }
-        String instructions = ChatBody.joined(body.path("instructions"), "instructions");
+        String instructions = Contents.text(body.path("instructions"), "instructions");
         if (!instructions.isEmpty()) {
             chat.message("system", instructions);
         }
         readInput();
-        for (int i = 0; i < conversation.size(); i++) {
-            item(conversation.get(i), "input[" + i + "].");
-        }
         list(body, "tools").forEach(tool -> offer(tool, ""));
-        ObjectNode json = chat.json().put("max_tokens", GenerationRequest.tokenLimit(body, "max_output_tokens", 0));
-        JsonNode choice = body.path("tool_choice");
-        if (choice.isObject()) {
-            chat.requireTool(functionName(choice, "tool_choice."));
-        } else {
-            json.set("tool_choice", choice);
+        for (int i = 0; i < conversation.size(); i++) {
+            item(conversation.get(i), "input[" + i + "]");
+        }
+        ObjectNode json = chat.json();
+        json.put(
+                "max_tokens",
+                GenerationRequest.tokenLimit(
+                        body, "max_output_tokens", GenerationRequest.tokenLimit(body, "max_tokens", 0)));
+        json.set("tool_choice", toolChoice(body.path("tool_choice")));
+        if (list(body, "include").stream().anyMatch(each -> each.asString("").equals("message.output_text.logprobs"))) {
+            json.put("logprobs", true);
+        }
+        if (truncates() && !json.hasNonNull("truncate_prompt_tokens")) {
+            json.put("truncate_prompt_tokens", -1);
         }
         if (isGiven(body.at("/text/format"))) {
             json.set("response_format", body.at("/text/format"));
         }
         return new Translation(
-                GenerationRequest.chat(json),
+                GenerationRequest.chat(json, warnings),
                 new AnswerForm("resp_", Framing.NAMED_EVENTS, source -> new ResponseAnswer(source, this), null));
+    }
+
+    private boolean truncates() {
+        JsonNode truncation = body.path("truncation");
+        return switch (isGiven(truncation) ? truncation.asString("") : "disabled") {
+            case "auto" -> true;
+            case "disabled" -> false;
+            default ->
+                throw ApiException.wrong(
+                        "truncation", "truncation is " + kind(truncation) + ", allowed are auto and disabled");
+        };
+    }
+
+    /** The same choice, by the names of the functions. */
+    private JsonNode toolChoice(JsonNode choice) {
+        if (!choice.isObject()) {
+            return choice;
+        }
+        if (!choice.path("type").asString("").equals("allowed_tools")) {
+            return reference(ResponseTool.of(ResponseTool.Kind.ofTool(choice), choice, "tool_choice."));
+        }
+        ObjectNode allowed = Replies.object().put("type", "allowed_tools").set("mode", choice.path("mode"));
+        ArrayNode references = allowed.putArray("tools");
+        for (JsonNode each : list(choice, "tools")) {
+            ResponseTool.Kind kind = ResponseTool.Kind.ofTool(each);
+            String type = each.path("type").asString("function");
+            if (type.equals("namespace")) {
+                tools.values().stream()
+                        .filter(tool ->
+                                tool.namespace().equals(each.path("name").asString("")))
+                        .forEach(tool -> references.add(reference(tool)));
+            } else if (kind != ResponseTool.Kind.FUNCTION || type.equals("function")) { // The others are hosted.
+                references.add(reference(ResponseTool.of(kind, each, "tool_choice.tools[].")));
+            }
+        }
+        return allowed;
+    }
+
+    private static ObjectNode reference(ResponseTool tool) {
+        return Replies.object().put("name", tool.functionName());
+    }
+
+    /** The type may be left out. */
+    static boolean isReference(JsonNode item) {
+        return item.hasNonNull("type")
+                ? item.path("type").asString("").equals("item_reference")
+                : item.has("id") && !item.has("role");
     }
 
     private void readInput() {
@@ -88,10 +130,7 @@ final class ResponseRequest {
             return;
         }
         for (JsonNode item : list(body, "input")) {
-            conversation.add(
-                    item.path("type").asString("").equals("item_reference")
-                            ? recall(text(item, "input[].", "id"), "item_not_found")
-                            : item);
+            conversation.add(isReference(item) ? recall(text(item, "input[].", "id"), "item_not_found") : item);
         }
         if (conversation.isEmpty()) {
             throw ApiException.wrong("input", "input must be a text or a list of items that is not empty");
@@ -110,55 +149,91 @@ final class ResponseRequest {
         return JsonMapper.shared().readTree(json);
     }
 
-    private void item(JsonNode item, String path) {
-        switch (isGiven(item.path("type")) ? text(item, path, "type") : "message") {
-            case "message" -> {
-                String role = text(item, path, "role");
-                JsonNode content = item.path("content");
-                if (role.equals("assistant")) {
-                    chat.assistantText(ChatBody.joined(content, path + "content"));
-                } else {
-                    chat.message(role, content, path + "content");
-                }
-            }
+    private void item(JsonNode item, String place) {
+        String path = place + ".";
+        String type = isGiven(item.path("type")) ? text(item, path, "type") : "message";
+        if (type.startsWith("tool_search_")
+                && !item.path("execution").asString("").equals("client")) {
+            list(item, "tools").forEach(tool -> offer(tool, ""));
+            hosted(item, place);
+            return;
+        }
+        switch (type) {
+            case "message" -> chat.message(MessageFields.role(item, path), item.path("content"), path + "content");
             case "reasoning" ->
-                chat.thought(ChatBody.joined(
+                chat.thought(Contents.text(
                         item.path(item.path("content").isEmpty() ? "summary" : "content"), path + "content"));
-            case "function_call" ->
-                chat.call(text(item, path, "call_id"), functionName(item, path), item.path("arguments"));
-            case "custom_tool_call" ->
-                chat.call(
-                        text(item, path, "call_id"),
-                        functionName(item, path),
-                        Replies.object().put("input", text(item, path, "input")));
-            case "function_call_output", "custom_tool_call_output" ->
-                chat.result(text(item, path, "call_id"), "", item.path("output"), path + "output");
+            case "function_call_output", "custom_tool_call_output", "local_shell_call_output" ->
+                result(item, path, "", item.path("output"));
+            case "apply_patch_call_output" ->
+                result(item, path, item.path("status").asString("completed") + ". ", item.path("output"));
+            case "shell_call_output" -> result(item, path, item.path("output").toString(), body.nullNode());
+            case "computer_call_output" ->
+                result(item, path, "", body.arrayNode().add(item.path("output")));
+            case "tool_search_output" -> {
+                list(item, "tools").forEach(tool -> offer(tool, ""));
+                result(
+                        item,
+                        path,
+                        "These tools can be called now: "
+                                + String.join(
+                                        ", ",
+                                        list(item, "tools").stream()
+                                                .map(tool -> tool.path("name").asString(""))
+                                                .toList()),
+                        body.nullNode());
+            }
+            case "additional_tools" -> list(item, "tools").forEach(tool -> offer(tool, ""));
             default ->
-                throw ApiException.wrong(
-                        path + "type",
-                        path + "type is " + kind(item.path("type"))
-                                + "; only messages, reasoning, and calls of the client's tools with their outputs are understood");
+                ResponseTool.Kind.ofCall(type)
+                        .map(kind -> ResponseTool.of(kind, item, path))
+                        .ifPresentOrElse(
+                                tool -> chat.call(
+                                        text(item, path, "call_id"), tool.functionName(), tool.arguments(item, path)),
+                                () -> hosted(item, place));
         }
     }
 
-    private static String functionName(JsonNode named, String path) {
-        return new Tool(text(named, path, "name"), named.path("namespace").asString(""), false).functionName();
+    /** The output of a local shell may name its call in {@code id}. */
+    private void result(JsonNode item, String path, String prefix, JsonNode output) {
+        String id = text(item, path, item.has("id") && !item.hasNonNull("call_id") ? "id" : "call_id");
+        chat.result(id, prefix, output, path + "output");
     }
 
-    /** Tools that OpenAI's servers would run, such as web search, are not offered to the model. Codex always lists one. */
+    /** What the vendor's servers did belongs to the assistant's turn. Many templates let no such turn come first. */
+    private void hosted(JsonNode item, String place) {
+        chat.message(
+                chat.hasQuestion() ? "assistant" : "system", body.arrayNode().add(item), place);
+    }
+
     private void offer(JsonNode given, String namespace) {
         String type = text(given, "tools[].", "type");
+        ResponseTool.Kind kind = ResponseTool.Kind.ofTool(given);
         if (type.equals("namespace")) {
             list(given, "tools").forEach(member -> offer(member, text(given, "tools[].", "name")));
-        } else if (type.equals("function") || type.equals("custom")) {
-            var tool = new Tool(text(given, "tools[].", "name"), namespace, type.equals("custom"));
-            tools.put(tool.functionName(), tool);
-            chat.tool(tool.functionName(), given, tool.custom() ? CUSTOM_PARAMETERS : given.path("parameters"));
+        } else if (kind == ResponseTool.Kind.TOOL_SEARCH
+                        && !given.path("execution").asString("").equals("client")
+                || kind == ResponseTool.Kind.SHELL
+                        && given.at("/environment/type").asString("").startsWith("container")) {
+            warnings.ignored("the type " + type + " in tools", "it is asked to run at the server");
+        } else {
+            ObjectNode function = ToolFields.function(
+                    kind == ResponseTool.Kind.TOOL_SEARCH
+                            ? ((ObjectNode) given)
+                                    .deepCopy()
+                                    .put("type", "function")
+                                    .put("name", type)
+                            : given,
+                    "tools[].");
+            var tool = new ResponseTool(kind, function.path("name").asString(), namespace);
+            if (tools.putIfAbsent(tool.functionName(), tool) == null) {
+                chat.offer(function.put("name", tool.functionName()));
+            }
         }
     }
 
-    Tool tool(String functionName) {
-        return tools.getOrDefault(functionName, new Tool(functionName, "", false));
+    ResponseTool tool(String functionName) {
+        return tools.getOrDefault(functionName, new ResponseTool(ResponseTool.Kind.FUNCTION, functionName, ""));
     }
 
     /** The request's settings, which a response repeats. Typed clients need each field, even if it is null. */
@@ -166,6 +241,7 @@ final class ResponseRequest {
         ObjectNode settings = Replies.object()
                 .put("parallel_tool_calls", true)
                 .put("tool_choice", "auto")
+                .put("truncation", "disabled")
                 .put("store", true);
         settings.putArray("tools");
         Stream.of("instructions", "metadata", "temperature", "top_p", "max_output_tokens", "previous_response_id")

@@ -1,6 +1,7 @@
 package shoal.verticles.api.openai;
 
 import java.util.LinkedHashMap;
+import org.jspecify.annotations.Nullable;
 import shoal.verticles.api.http.ApiException;
 
 /**
@@ -19,13 +20,16 @@ final class ResponseStore {
         this.capacity = capacity;
     }
 
-    /** @param id a new one */
     synchronized void put(String id, String json) {
-        entries.put(id, json);
-        size += json.length();
+        String before = entries.put(id, json);
+        size += json.length() - (before == null ? 0 : before.length());
         while (size > capacity) {
             size -= entries.pollFirstEntry().getValue().length();
         }
+    }
+
+    synchronized @Nullable String find(String id) {
+        return entries.get(id);
     }
 
     /** @throws ApiException with this code if it is not kept */
@@ -36,7 +40,7 @@ final class ResponseStore {
                     400,
                     code,
                     "'" + id
-                            + "' is not kept here: a coordinator remembers only its recent responses. Send the whole conversation as input, with store: false");
+                            + "' is not kept here: the models' coordinators remember only their recent responses. Send the whole conversation as input, with store: false");
         }
         return json;
     }

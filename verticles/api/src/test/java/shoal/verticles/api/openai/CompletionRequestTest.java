@@ -124,10 +124,9 @@ final class CompletionRequestTest {
         "logit_bias":{"5":200}       | logit_bias            | logit_bias of token 5 is 200, allowed are -100..100
         "logit_bias":{"the":1}       | logit_bias            | 'the', which is no token id
         "logit_bias":{"-1":1}        |                       | token of a logit bias is -1
-        "dynatemp_range":0.5         | dynatemp_range        | dynatemp_range is not supported
-        "top_n_sigma":1              | top_n_sigma           | top_n_sigma is not supported
-        "ignore_eos":true            | ignore_eos            | ignore_eos is not supported
-        "samplers":["top_k"]         | samplers              | the order of the steps is fixed
+        "truncation_side":"up"       | truncation_side       | allowed are left, and for a text right
+        "stop_token_ids":["a"]       | stop_token_ids        | it must be a list of token ids
+        "guided_choice":"a"          | guided_choice         | it must be a list of texts
         """)
     void whatIsWrongIsNamed(String field, String parameter, String message) {
         var refused = assertThrows(ApiException.class, () -> read("," + field));

@@ -1,0 +1,123 @@
+package shoal.verticles.api;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClient;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.RequestOptions;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.quic.QuicEndpoint;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** The real HTTP server before a coordinator that keeps what it is asked, and answers with one given event for each token. */
+final class ScriptedCoordinator implements AutoCloseable {
+    /** @param asked what reached the coordinator */
+    record Outcome(int status, String body, List<Local> asked) {
+        JsonNode json() {
+            return JsonMapper.shared().readTree(body);
+        }
+
+        List<JsonNode> events() {
+            return body.lines()
+                    .filter(line -> line.contains("{"))
+                    .map(line -> JsonMapper.shared().readTree(line.substring(line.indexOf('{'))))
+                    .toList();
+        }
+
+        Local.Prompt.Chat chat() {
+            return (Local.Prompt.Chat) ((Local.StartGeneration) asked.getFirst()).prompt();
+        }
+    }
+
+    private static final Local.Tokenized PROMPT = new Local.Tokenized(List.of(1), _ -> new byte[0]);
+
+    private final Vertx vertx = Vertx.vertx();
+    private final HttpClient http = vertx.createHttpClient();
+    private final CommandBus bus = CommandBus.install(vertx);
+    private final List<Local> asked = new CopyOnWriteArrayList<>();
+    private final QuicEndpoint endpoint;
+    private final String url;
+    private volatile List<ReplyEvent> reply = List.of();
+
+    ScriptedCoordinator() {
+        Profile profile = new ProfileReader().set("api.port=0").read();
+        var settings = new QuicEndpoint.Settings(
+                new Endpoint("127.0.0.1", 0),
+                List.of(),
+                Role.COORDINATOR,
+                profile.cluster().name(),
+                null,
+                "test",
+                QuicEndpoint.PROTOCOL);
+        endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
+        var facts = new Local.ModelFacts(
+                "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
+        bus.answerLocally(
+                Addresses.SWARM_STATE,
+                _ -> Future.succeededFuture(new Local.SwarmState("m", facts, true, true, "", 0, List.of())));
+        bus.answerLocally(Addresses.START_GENERATION, this::generate);
+        bus.answerLocally(Addresses.TOKENIZE, wish -> {
+            asked.add(wish);
+            return Future.succeededFuture(PROMPT);
+        });
+        bus.answerLocally(Addresses.EMBED, wish -> {
+            asked.add(wish);
+            return Future.succeededFuture(new Local.Embedded(List.of(new float[] {1, 2}), 1));
+        });
+        var api = new ApiVerticle(endpoint, bus, profile, null);
+        vertx.deployVerticle(api).await();
+        url = api.baseUrl().replace("/v1", "");
+    }
+
+    private Future<Local.Admission> generate(Local.StartGeneration start) {
+        asked.add(start);
+        var chance = new Local.TokenChance(5, "é".getBytes(StandardCharsets.UTF_8), -1);
+        for (ReplyEvent event : reply) {
+            bus.tell(
+                    Addresses.generation(start.id()),
+                    new Local.GenerationNews.Piece(
+                            List.of(event), start.chances() ? List.of(chance, chance) : List.of()));
+        }
+        bus.tell(
+                Addresses.generation(start.id()),
+                new Local.GenerationNews.Ended(List.of(), true, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
+        return Future.succeededFuture(new Local.GenerationAccepted("m", PROMPT));
+    }
+
+    /** Reads JSON that has single quotes. */
+    static JsonNode json(String text) {
+        return JsonMapper.shared().readTree(text.replace('\'', '"'));
+    }
+
+    Outcome post(String route, JsonNode body, ReplyEvent... events) {
+        asked.clear();
+        reply = events.length == 0 ? List.of(new ReplyEvent.Text("Yes.")) : List.of(events);
+        return http.request(new RequestOptions()
+                        .setMethod(HttpMethod.POST)
+                        .setAbsoluteURI(url + route)
+                        .putHeader("Content-Type", "application/json"))
+                .compose(request -> request.send(Buffer.buffer(body.toString()))
+                        .compose(answer -> answer.body()
+                                .map(text -> new Outcome(answer.statusCode(), text.toString(), List.copyOf(asked)))))
+                .await();
+    }
+
+    @Override
+    public void close() {
+        endpoint.close().otherwiseEmpty().await();
+        vertx.close().await();
+    }
+}
