@@ -70,14 +70,16 @@ public final class Channels {
                 }
                 String head = held.substring(0, end);
                 held = held.substring(end + MESSAGE.length());
-                if (head.contains(RECIPIENT)) {
+                // A stray header may come before the one that counts.
+                String channel = head.substring(Math.max(0, head.lastIndexOf(CHANNEL)));
+                if (head.replace(RECIPIENT + "assistant", "").contains(RECIPIENT)) {
                     answer.append(head.replaceFirst("^(<\\|end\\|>)?(<\\|start\\|>)?(assistant)?", ""))
                             .append(MESSAGE);
                     place = Place.REST;
                 } else {
-                    place = head.contains(CHANNEL + "analysis")
+                    place = channel.startsWith(CHANNEL + "analysis")
                             ? Place.THOUGHT
-                            : head.contains(CHANNEL + "commentary") ? Place.PREAMBLE : Place.REST;
+                            : channel.startsWith(CHANNEL + "commentary") ? Place.PREAMBLE : Place.REST;
                 }
                 return true;
             }

@@ -17,6 +17,7 @@ class ChannelsTest {
             <|channel|>final<|message|>Yes~Yes~''
             <|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary<|message|>Look:<|end|><|start|>assistant<|channel|>commentary to=functions.f <|constrain|>json<|message|>{}~Look:<|channel|>commentary to=functions.f <|constrain|>json<|message|>{}~Hm
             <|channel|>analysis<|message|>Hm<|start|>assistant to=functions.f<|channel|>commentary json<|message|>{}~ to=functions.f<|channel|>commentary json<|message|>{}~Hm
+            <|channel|>commentary to=assistant<|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary to=assistant<|channel|>final<|message|>Yes~Yes~Hm
             Four <|channel|>s~Four <|channel|>s~''
             <|ch~<|ch~''
             <think>Hm</think>Four~<think>Hm</think>Four~''

@@ -2,6 +2,9 @@ package shoal.bridge.model.text.reply;
 
 /** Translates the arguments of one call into JSON text while they are written. */
 interface ArgumentReader {
+    /** Stands for the last brace of arguments that could be read in two ways. It also keeps clients that complete JSON from guessing. */
+    String AMBIGUOUS = " <the call's markup is damaged, so its arguments are uncertain; write the call again>";
+
     /** Consumes what it can and appends to the JSON. Returns true when the arguments are over, whether complete or not. */
     boolean read(Lookahead in, StringBuilder json);
 

@@ -26,6 +26,30 @@ record CallForm(
         return first.text().stripLeading().startsWith(Marker.NAME) ? next : first;
     }
 
+    /** Whether JSON arguments stand inside an object, which the tail closes. */
+    boolean wrapsArguments() {
+        return pairs == null && tail.text().contains("}");
+    }
+
+    CallForm openedBy(Marker opening) {
+        return new CallForm(opening, tail, next, last, pairs);
+    }
+
+    /** The forms that are left when the opening loses all up to its first tag, its second, and so on. */
+    Stream<CallForm> withoutFirstTags() {
+        String opening = first.text();
+        return Markup.TAG
+                .matcher(Markup.before(opening, Marker.NAME))
+                .results()
+                .map(tag -> opening.substring(tag.end()).strip())
+                .map(rest -> openedBy(Marker.of(rest).or(text -> text.replace(ToolSignatures.NAMESPACE, ""))));
+    }
+
+    /** Those of them that open with one tag around the name, such as {@code <function=NAME>}. */
+    Stream<CallForm> withNameInTag() {
+        return withoutFirstTags().filter(each -> each.first.text().matches("<[^<>]*>"));
+    }
+
     Stream<Marker> markers() {
         return Stream.concat(Stream.of(first, tail, next, last), pairs == null ? Stream.of() : pairs.markers());
     }

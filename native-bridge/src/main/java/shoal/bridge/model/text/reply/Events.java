@@ -13,7 +13,16 @@ final class Events {
 
     private final List<ReplyEvent> events = new ArrayList<>();
     private final StringBuilder run = new StringBuilder();
+    private final List<ReplyEvent> held = new ArrayList<>();
+    private final boolean oneCall;
     private Kind kind = Kind.TEXT;
+    private boolean holds;
+    private int calls;
+
+    /** @param oneCall whether calls after the first are dropped */
+    Events(boolean oneCall) {
+        this.oneCall = oneCall;
+    }
 
     StringBuilder text() {
         return run(Kind.TEXT);
@@ -29,7 +38,37 @@ final class Events {
 
     void add(ReplyEvent event) {
         flush();
-        events.add(event);
+        put(event);
+    }
+
+    /** Keeps further events back, until {@link #release} or {@link #discard}. */
+    void hold() {
+        flush();
+        holds = true;
+    }
+
+    void release() {
+        flush();
+        holds = false;
+        held.forEach(this::put);
+        held.clear();
+    }
+
+    void discard() {
+        run.setLength(0);
+        held.clear();
+        holds = false;
+    }
+
+    private void put(ReplyEvent event) {
+        if (holds) {
+            held.add(event);
+            return;
+        }
+        calls += event instanceof ReplyEvent.CallStart ? 1 : 0;
+        if (!oneCall || calls < 2 || event instanceof ReplyEvent.Text || event instanceof ReplyEvent.Thought) {
+            events.add(event);
+        }
     }
 
     List<ReplyEvent> drain() {
@@ -49,7 +88,7 @@ final class Events {
 
     private void flush() {
         if (!run.isEmpty()) {
-            events.add(
+            put(
                     switch (kind) {
                         case TEXT -> new ReplyEvent.Text(run.toString());
                         case THOUGHT -> new ReplyEvent.Thought(run.toString());

@@ -8,11 +8,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Describes the forms that rendering cannot reveal. A family is recognised by a text in its template's source. */
 final class KnownForms {
-    static final String CHANNEL = "<|channel|>";
+    private static final String CHANNEL = "<|channel|>";
+
+    /** Begins a reply of gpt-oss. */
+    static final Pattern CHANNEL_FIRST = Pattern.compile(Pattern.quote(CHANNEL));
 
     private static final String JSON_HEAD = "{\"name\": \"" + NAME + "\", \"arguments\": ";
 
@@ -22,10 +26,33 @@ final class KnownForms {
     /** gpt-oss orders a call's header otherwise than its template does. */
     static final ReplyForm HARMONY = harmony();
 
+    /** Llama 3.2 and LFM2 write this without any tag. */
+    static final CallForm PYTHON_LIST = calls("[", NAME + "(", ")", ", ", "]", keywordArguments());
+
+    /** Llama 3.1, Functionary and Qwen 2.5 write these, whatever their templates say. */
+    static final List<CallForm> FUNCTION_TAGS = List.of(
+            calls("", "<function=" + NAME + ">", "</function>", "", "", null),
+            calls("", "<function name=\"" + NAME + "\">", "</function>", "", "", null));
+
+    /** What may follow any tag that announces a call: the forms of Mistral's generations, which files mix up, and Python's. */
+    static final List<CallForm> AFTER_ANY_TAG = List.of(
+            new CallForm(
+                    Marker.of(NAME, NAME + "[ARGS]", NAME + "[CALL_ID]" + Marker.ID + "[ARGS]"),
+                    Marker.of(""),
+                    Marker.NONE,
+                    Marker.of(""),
+                    null),
+            new CallForm(
+                    Marker.of(NAME + "("),
+                    PYTHON_LIST.tail(),
+                    PYTHON_LIST.next(),
+                    Marker.of("]", "<|tool_call_end|>", "</tool_call>"),
+                    PYTHON_LIST.pairs()));
+
     /** The templates of these families list tools, but write no earlier calls or leave their names out. */
     private static final List<Map.Entry<String, CallForm>> CALLS = List.of(
             // Granite 3
-            Map.entry("<|tool_call|>", calls("<|tool_call|>[", JSON_HEAD, "}", ", ", "]", null)),
+            Map.entry("<|tool_call|>", granite()),
             // Kimi K2
             Map.entry(
                     "<|tool_calls_section_begin|>",
@@ -70,6 +97,12 @@ final class KnownForms {
             String open, String head, String tail, String separator, String close, @Nullable PairForm pairs) {
         return new CallForm(
                 Marker.of(open + head), Marker.of(tail), Marker.of(separator + head), Marker.of(close), pairs);
+    }
+
+    /** Granite 3.1 writes its tag without bars. As a spelling of the form's own, it lets a grammar take hold. */
+    private static CallForm granite() {
+        CallForm form = calls("<|tool_call|>[", JSON_HEAD, "}", ", ", "]", null);
+        return form.openedBy(form.first().or(text -> text.replace("|", "")));
     }
 
     private static PairForm keywordArguments() {

@@ -65,6 +65,7 @@ final class Literals {
         var json = new StringBuilder();
         Matcher word = WORD.matcher(text);
         int at = 0;
+        int tuples = 0;
         while (at < text.length()) {
             if (!quote.isEmpty() && text.startsWith(quote, at)) {
                 int end = text.indexOf(quote, at + quote.length());
@@ -80,10 +81,13 @@ final class Literals {
                         word.group(2) != null
                                 ? json(word.group(1)) + ":"
                                 : PYTHON.getOrDefault(word.group(), word.group()));
+                tuples += word.group().equals("(") ? 1 : word.group().equals(")") ? -1 : 0;
                 at = word.end();
             }
         }
-        return Optional.of(json.toString()).filter(made -> !parse(made).isMissingNode());
+        return tuples == 0
+                ? Optional.of(json.toString()).filter(made -> !parse(made).isMissingNode())
+                : Optional.empty();
     }
 
     /** Translates the string that begins at the index, and returns the index after it. */

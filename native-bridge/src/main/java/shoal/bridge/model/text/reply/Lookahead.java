@@ -16,25 +16,75 @@ final class Lookahead {
     private final StringBuilder text = new StringBuilder();
     private final Map<Pattern, Matcher> matchers = new IdentityHashMap<>();
     private int position;
+    private int limit;
+    private int mark = -1;
+    private long dropped;
+    private boolean cutOff;
     private boolean waits;
     private boolean ended;
     private String taken = "";
     private String captured = "";
 
     void append(String piece) {
-        text.delete(0, position).append(piece);
-        position = 0;
+        int used = mark < 0 ? position : mark;
+        text.delete(0, used).append(piece);
+        dropped += used;
+        position -= used;
+        mark = Math.min(mark, 0);
+        limit = text.length();
         waits = false;
     }
 
-    void end() {
+    /** @param finished whether the model has ended its turn; else {@link Marker#END} matches nowhere */
+    void end(boolean finished) {
         ended = true;
+        cutOff = !finished;
         waits = false;
+        text.append(' '); // Without anchoring bounds, the limit is then not the end of the text.
+    }
+
+    /** How many characters of the reply have been consumed. */
+    long position() {
+        return dropped + position;
+    }
+
+    /** Keeps the text from here on, until {@link #unmark} or {@link #returnToMark}. */
+    void mark() {
+        mark = position;
+    }
+
+    void unmark() {
+        mark = -1;
+    }
+
+    void returnToMark() {
+        position = mark;
+        mark = -1;
+    }
+
+    /** Whether the text that was consumed since a position after the mark holds the pattern. */
+    boolean hasPassed(Pattern pattern, long since) {
+        return pattern.matcher(text).region((int) (since - dropped), position).find();
+    }
+
+    /** Whether the model has ended its turn. */
+    boolean isFinished() {
+        return ended && !cutOff;
+    }
+
+    /** Whether a test is undecided. */
+    boolean waits() {
+        return waits;
+    }
+
+    /** Whether the reply has ended, and all of it has been consumed. */
+    boolean isUsedUp() {
+        return ended && position == limit;
     }
 
     /** Whether there is a character to consume, and no test is undecided. */
     boolean ready() {
-        return !waits && position < text.length();
+        return !waits && position < limit;
     }
 
     char peek() {
@@ -57,11 +107,6 @@ final class Lookahead {
         }
         position = match.end();
         taken = match.group();
-        captured = IntStream.rangeClosed(1, match.groupCount())
-                .mapToObj(match::group)
-                .filter(Objects::nonNull)
-                .findFirst()
-                .orElse("");
         return true;
     }
 
@@ -79,7 +124,7 @@ final class Lookahead {
         if (!isCutOff(pattern)) {
             return false;
         }
-        position = text.length();
+        position = limit;
         return true;
     }
 
@@ -88,7 +133,7 @@ final class Lookahead {
         return taken;
     }
 
-    /** The name or key in the text that was taken last. */
+    /** The name or key in the text that matched last. */
     String captured() {
         return captured;
     }
@@ -100,10 +145,20 @@ final class Lookahead {
         Matcher matcher = matcher(pattern);
         boolean found = matcher.lookingAt();
         waits = matcher.hitEnd() && !ended;
-        return found && !waits ? matcher : null;
+        if (!found || waits) {
+            return null;
+        }
+        captured = IntStream.rangeClosed(1, matcher.groupCount())
+                .mapToObj(matcher::group)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse("");
+        return matcher;
     }
 
     private Matcher matcher(Pattern pattern) {
-        return matchers.computeIfAbsent(pattern, _ -> pattern.matcher(text)).region(position, text.length());
+        return matchers.computeIfAbsent(pattern, _ -> pattern.matcher(text))
+                .region(position, limit)
+                .useAnchoringBounds(!cutOff);
     }
 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
+import java.util.stream.Collector;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -29,6 +30,17 @@ record Marker(List<String> spellings) {
 
     static final String NEVER = "(?!)";
 
+    /** Matches where the model has ended its turn, and not where the reply was cut off; see {@link Lookahead#end}. */
+    static final String END = "\\z";
+
+    private static final String ANY_NAME = "[\\w.-]{1,128}+";
+
+    /** Joins regular expressions as alternatives. */
+    static Collector<CharSequence, ?, String> anyOf() {
+        return Collectors.collectingAndThen(
+                Collectors.joining("|"), options -> options.isEmpty() ? NEVER : "(?:" + options + ")");
+    }
+
     static Marker of(String... spellings) {
         return new Marker(Stream.of(spellings).distinct().toList());
     }
@@ -51,6 +63,16 @@ record Marker(List<String> spellings) {
                 .toArray(String[]::new));
     }
 
+    /** Adds the spellings that lack one of the tags. */
+    Marker orOneTagLess() {
+        Stream<String> shorter = spellings.stream()
+                .flatMap(each -> Markup.TAG
+                        .matcher(each)
+                        .results()
+                        .map(tag -> each.substring(0, tag.start()) + each.substring(tag.end())));
+        return of(Stream.concat(spellings.stream(), shorter).toArray(String[]::new));
+    }
+
     /** For each spelling the piece that gives it away: its first tag, or else its beginning. */
     List<String> signs() {
         return spellings.stream()
@@ -64,17 +86,25 @@ record Marker(List<String> spellings) {
 
     /** As {@link #regex(String)}, with any name. */
     String regex() {
-        return regex("[\\w.-]{1,128}+");
+        return regex(ANY_NAME);
+    }
+
+    /** The same with tags that are spelt otherwise or written twice. */
+    String looseRegex() {
+        UnaryOperator<String> loose = tag -> tag.chars().anyMatch(Character::isLetter)
+                ? Markup.anySpelling(tag) + "(?:" + GAP + Pattern.quote(tag) + ")?"
+                : Pattern.quote(tag);
+        return spellings.stream().map(each -> regex(each, ANY_NAME, loose)).collect(anyOf());
     }
 
     /** Matches from the first to the last visible character, with any spacing between units. Only names and keys are captured. */
     String regex(String names) {
-        return exists()
-                ? spellings.stream().map(each -> regex(each, names)).collect(Collectors.joining("|", "(?:", ")"))
-                : NEVER;
+        return spellings.stream()
+                .map(each -> regex(each, names, Pattern::quote))
+                .collect(anyOf());
     }
 
-    private static String regex(String spelling, String names) {
+    private static String regex(String spelling, String names, UnaryOperator<String> tags) {
         List<String> units =
                 Markup.units(spelling).stream().filter(unit -> !unit.isBlank()).toList();
         List<String> parts = new ArrayList<>();
@@ -83,12 +113,15 @@ record Marker(List<String> spellings) {
                     switch (units.get(i)) {
                         case NAME -> "(" + names + ")(?![\\w.-])";
                         case KEY -> i == 0 ? "([\\p{L}\\p{N}_.$@-]{1,128}+)" : "(?!/)([^<>\"\\n]{1,128}?)";
-                        case ID -> "[\\w.:-]{1,64}";
+                        case ID -> "[\\w.:-]{1,64}+";
                         case INDEX -> "\\d{1,6}";
                         case TYPE -> "(?:" + String.join("|", TYPES) + ")";
-                        default -> Pattern.quote(units.get(i));
+                        default ->
+                            Markup.TAG.matcher(units.get(i)).matches()
+                                    ? tags.apply(units.get(i))
+                                    : Pattern.quote(units.get(i));
                     });
         }
-        return String.join(GAP, parts);
+        return "(?:" + String.join(GAP, parts) + ")";
     }
 }

@@ -2,6 +2,7 @@ package shoal.bridge.model.text.reply;
 
 import java.util.List;
 import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Compares rendered text in units (tags, words, single characters), so that a common prefix never ends inside a tag. */
@@ -11,7 +12,22 @@ final class Markup {
 
     private static final Pattern UNIT = Pattern.compile(TAG + "|\\w+|.", Pattern.DOTALL);
 
+    private static final Pattern PLAIN_TAG = Pattern.compile("<([|｜]?)(/?)([a-zA-Z][\\w▁:]*)\\1>");
+
     private Markup() {}
+
+    /**
+     * A regular expression for a tag as models misspell it when they write it letter by letter: in either case, with or without
+     * bars and blanks, and with anything or nothing between its words.
+     */
+    static String anySpelling(String tag) {
+        Matcher parts = PLAIN_TAG.matcher(tag);
+        if (!parts.matches()) {
+            return Pattern.quote(tag);
+        }
+        String words = String.join("(?:[ _▁:-]|\\\\_)?", parts.group(3).split("[_▁:]"));
+        return "(?i:<[|｜]? ?" + (parts.group(2).isEmpty() ? "" : "/ ?") + words + " ?[|｜]?>)";
+    }
 
     static List<String> units(String text) {
         return UNIT.matcher(text).results().map(MatchResult::group).toList();

@@ -2,38 +2,49 @@ package shoal.bridge.model.text.reply;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.regex.Pattern;
 
 /** Reads one value in the notation {@link PairForm.Notation#NESTED_PAIRS}, up to and with its closing marker. */
 final class NestedPairs implements ArgumentReader {
-    private final Pattern open;
-    private final Pattern close;
+    private final PairSyntax syntax;
+    private final PairSyntax.Variant variant;
+    private final Runnable damaged;
     private final Deque<Element> elements = new ArrayDeque<>();
     private final StringBuilder text = new StringBuilder();
 
     private static final class Element {
+        private final String key;
         private final ValueType type;
         private boolean hasMembers;
         private boolean isList;
 
-        Element(ValueType type) {
+        Element(String key, ValueType type) {
+            this.key = key;
             this.type = type;
         }
     }
 
-    NestedPairs(Pattern open, Pattern close, ValueType type) {
-        this.open = open;
-        this.close = close;
-        elements.push(new Element(type));
+    /** @param damaged is told when the tags do not pair up, or text stands between them */
+    NestedPairs(PairSyntax syntax, PairSyntax.Variant variant, String key, ValueType type, Runnable damaged) {
+        this.syntax = syntax;
+        this.variant = variant;
+        this.damaged = damaged;
+        elements.push(new Element(key, type));
     }
 
     @Override
     public boolean read(Lookahead in, StringBuilder json) {
         while (in.ready() && !elements.isEmpty()) {
-            if (in.take(open)) {
+            if (in.take(variant.open())) {
+                check(text.toString().isBlank());
                 begin(in.captured(), json);
                 text.setLength(0);
-            } else if (in.take(close)) {
+            } else if (in.take(variant.close())) {
+                Element closed = elements.element();
+                check(closed.key.equals(in.captured())
+                        && (closed.hasMembers
+                                ? text.toString().isBlank()
+                                : syntax.pairTags.stream().noneMatch(text.toString()::contains)
+                                        && !TaggedValue.hasUnpairedTag(text.toString(), closed.key)));
                 json.append(ending(elements.pop()));
                 text.setLength(0);
             } else if (in.ready()) {
@@ -41,6 +52,12 @@ final class NestedPairs implements ArgumentReader {
             }
         }
         return elements.isEmpty();
+    }
+
+    private void check(boolean intact) {
+        if (!intact) {
+            damaged.run();
+        }
     }
 
     private void begin(String key, StringBuilder json) {
@@ -55,7 +72,7 @@ final class NestedPairs implements ArgumentReader {
         if (!parent.isList) {
             json.append(Literals.json(key)).append(':');
         }
-        elements.push(new Element(parent.type.member(parent.isList ? ValueType.OTHERS : key)));
+        elements.push(new Element(key, parent.type.member(parent.isList ? ValueType.OTHERS : key)));
     }
 
     private String ending(Element element) {

@@ -1,93 +1,65 @@
 package shoal.bridge.model.text.reply;
 
-import static shoal.bridge.model.text.reply.Marker.GAP;
-
-import java.util.ArrayList;
-import java.util.List;
+import java.util.EnumSet;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.PairForm.Content;
+import shoal.bridge.model.text.reply.PairSyntax.Variant;
+import shoal.bridge.model.text.reply.TaggedValue.Doubt;
 
 /** Translates pairs of key and value into a JSON object. Strings are passed on as they grow, other values when they are whole. */
 final class PairArguments implements ArgumentReader {
-    /** The patterns of a {@link PairForm}, which are compiled once for a reply. */
-    static final class Syntax {
-        private final PairForm form;
-        private final List<Variant> variants = new ArrayList<>();
-        private final Pattern end;
-        private final Pattern quote;
+    /** A string whose quotes were left out, and that cannot be the remains of anything else. */
+    private static final Pattern WORDS = Pattern.compile("[^<>(){}\\[\\]\"']*+");
 
-        Syntax(CallForm calls, PairForm form) {
-            this.form = form;
-            // A tail such as ")" is too common inside a value to end it alone.
-            boolean distinct = !Markup.tags(calls.tail().text()).isEmpty();
-            end = Pattern.compile(GAP
-                    + calls.tail().regex()
-                    + (distinct
-                            ? ""
-                            : GAP + "(?:" + calls.next().regex() + "|"
-                                    + calls.last().regex() + ")"));
-            quote = Pattern.compile(Marker.unlessBlank(form.quote()).regex());
-            String separator = GAP + form.separator().regex();
-            String anyOpen =
-                    form.variants().stream().map(each -> each.open().regex()).collect(Collectors.joining("|"));
-            String follows = "(?=" + separator + GAP + "(?:" + anyOpen + ")|" + end + ")";
-            for (PairForm.Variant each : form.variants()) {
-                String open = separator + "?" + GAP + each.open().regex()
-                        + optional(Markup.trailingSpace(each.open().text()));
-                String close = optional(Markup.leadingSpace(each.close().text()))
-                        + each.close().regex();
-                variants.add(new Variant(
-                        Pattern.compile(open),
-                        Pattern.compile(close),
-                        Pattern.compile(close + follows),
-                        each.content(),
-                        each.close().text().isBlank()));
-            }
-        }
-
-        private static String optional(String space) {
-            return "(?:" + Pattern.quote(space) + ")?";
-        }
-    }
-
-    /**
-     * @param end the closing marker where another pair or the call's end follows; elsewhere it is a part of the value
-     * @param bare whether there is no closing marker, so that only brackets show where the value can end
-     */
-    private record Variant(Pattern open, Pattern close, Pattern end, Content content, boolean bare) {}
-
-    private final Syntax syntax;
+    private final PairSyntax syntax;
     private final ValueType parameters;
-    private boolean first = true;
+    private final Set<String> keys = new HashSet<>();
+    private final Set<Doubt> doubts = EnumSet.noneOf(Doubt.class);
     private @Nullable ArgumentReader value;
 
-    PairArguments(Syntax syntax, ValueType parameters) {
+    PairArguments(PairSyntax syntax, ValueType parameters) {
         this.syntax = syntax;
         this.parameters = parameters;
     }
 
     @Override
     public boolean read(Lookahead in, StringBuilder json) {
-        while (in.ready()) {
+        while (in.ready() || value == null && in.isUsedUp()) {
             if (value != null) {
                 value = value.read(in, json) ? null : value;
             } else if (in.at(syntax.end) || endsInsideTail(in)) {
-                json.append(first ? "{}" : "}");
+                json.append(keys.isEmpty() ? "{}" : isCertain() ? "}" : AMBIGUOUS);
                 return true;
-            } else if (!open(in, json) && in.ready()) {
+            } else if (!open(in, json) && !in.waits()) {
                 return true;
             }
         }
         return false;
     }
 
+    /** A stray closing tag cannot hide a parameter if all of them have come. */
+    private boolean isCertain() {
+        Set<String> declared = parameters.members().keySet();
+        return !doubts.contains(Doubt.DAMAGED)
+                && (!doubts.contains(Doubt.STRAY_CLOSE) || !doubts.contains(Doubt.REPAIRED) && keys.equals(declared));
+    }
+
+    private boolean isExpected(String key) {
+        return parameters.members().containsKey(key) && !keys.contains(key);
+    }
+
     /**
      * Models stop before their last closing tag sometimes. That counts as an end once no further pair could be meant.
      */
     private boolean endsInsideTail(Lookahead in) {
-        return syntax.variants.stream().noneMatch(variant -> in.isCutOff(variant.open)) && in.takeCutOff(syntax.end);
+        return in.isFinished() && !opensTooLate(in) && in.takeCutOff(syntax.end);
+    }
+
+    private boolean opensTooLate(Lookahead in) {
+        return syntax.variants.stream().anyMatch(variant -> in.isCutOff(variant.open()));
     }
 
     @Override
@@ -99,19 +71,26 @@ final class PairArguments implements ArgumentReader {
 
     private boolean open(Lookahead in, StringBuilder json) {
         for (Variant variant : syntax.variants) {
-            if (in.take(variant.open)) {
-                json.append(first ? '{' : ',')
-                        .append(Literals.json(in.captured()))
+            if (in.take(variant.open())) {
+                String key = in.captured();
+                json.append(keys.isEmpty() ? '{' : ',')
+                        .append(Literals.json(key))
                         .append(':');
-                first = false;
-                ValueType type = parameters.member(in.captured());
-                if (variant.content == Content.STRING || variant.content == Content.UNTYPED && type.onlyString()) {
+                if (!keys.add(key)) {
+                    doubts.add(Doubt.DAMAGED);
+                }
+                ValueType type = parameters.member(key);
+                boolean isString = variant.content() == Content.STRING
+                        || variant.content() == Content.UNTYPED && type.onlyString();
+                if (isString) {
                     json.append('"');
-                    value = (rest, out) -> readString(variant, rest, out);
+                    value = new StringValue(new TaggedValue(syntax, variant, key, this::isExpected));
                 } else if (syntax.form.notation() == PairForm.Notation.NESTED_PAIRS) {
-                    value = new NestedPairs(variant.open, variant.close, type);
+                    value = new NestedPairs(syntax, variant, key, type, () -> doubts.add(Doubt.DAMAGED));
+                } else if (variant.bare()) {
+                    value = new BareValue(variant);
                 } else {
-                    value = new WholeValue(variant, type);
+                    value = new TypedValue(variant, type, new TaggedValue(syntax, variant, key, this::isExpected));
                 }
                 return true;
             }
@@ -119,43 +98,80 @@ final class PairArguments implements ArgumentReader {
         return false;
     }
 
-    private static boolean closes(Variant variant, Lookahead in) {
-        return in.take(variant.end) || in.isCutOff(variant.end) && in.take(variant.close);
+    private String literal(String text) {
+        return Literals.toJson(text, syntax.form.quote()).orElseGet(() -> {
+            doubts.add(WORDS.matcher(text).matches() ? Doubt.NONE : Doubt.DAMAGED);
+            return Literals.json(text);
+        });
     }
 
-    private static boolean readString(Variant variant, Lookahead in, StringBuilder json) {
-        while (!closes(variant, in)) {
-            if (!in.ready()) {
-                return false;
-            }
-            Literals.escape(in.next(), json);
+    private final class StringValue implements ArgumentReader {
+        private final TaggedValue tagged;
+        private int sent;
+
+        StringValue(TaggedValue tagged) {
+            this.tagged = tagged;
         }
-        json.append('"');
-        return true;
+
+        @Override
+        public boolean read(Lookahead in, StringBuilder json) {
+            boolean over = tagged.read(in);
+            while (sent < tagged.text().length()) {
+                Literals.escape(tagged.text().charAt(sent++), json);
+            }
+            if (over) {
+                json.append('"');
+                doubts.add(tagged.doubt());
+            }
+            return over;
+        }
     }
 
-    private final class WholeValue implements ArgumentReader {
+    private final class TypedValue implements ArgumentReader {
         private final Variant variant;
         private final ValueType type;
+        private final TaggedValue tagged;
+
+        TypedValue(Variant variant, ValueType type, TaggedValue tagged) {
+            this.variant = variant;
+            this.type = type;
+            this.tagged = tagged;
+        }
+
+        @Override
+        public boolean read(Lookahead in, StringBuilder json) {
+            if (!tagged.read(in)) {
+                return false;
+            }
+            String whole = tagged.text().toString();
+            json.append(
+                    variant.content() == Content.UNTYPED && type.allows("string") ? type.json(whole) : literal(whole));
+            doubts.add(tagged.doubt());
+            return true;
+        }
+
+        @Override
+        public void breakOff(StringBuilder json) {
+            json.append(tagged.text());
+        }
+    }
+
+    private final class BareValue implements ArgumentReader {
+        private final Variant variant;
         private final StringBuilder text = new StringBuilder();
         private final Brackets brackets = new Brackets("\"'");
         private boolean quoted;
 
-        WholeValue(Variant variant, ValueType type) {
+        BareValue(Variant variant) {
             this.variant = variant;
-            this.type = type;
         }
 
         @Override
         public boolean read(Lookahead in, StringBuilder json) {
             while (in.ready()) {
-                if ((!variant.bare || brackets.balanced() && !quoted) && closes(variant, in)) {
-                    String whole = text.toString();
-                    json.append(
-                            variant.content == Content.UNTYPED
-                                    ? type.json(whole)
-                                    : Literals.toJson(whole, syntax.form.quote())
-                                            .orElseGet(() -> Literals.json(whole)));
+                if (brackets.balanced() && !quoted && variant.closes(in)) {
+                    json.append(literal(text.toString()));
+                    doubts.add(text.isEmpty() ? Doubt.DAMAGED : Doubt.NONE);
                     return true;
                 }
                 if (!brackets.inString() && in.take(syntax.quote)) {

@@ -1,5 +1,6 @@
 package shoal.bridge.model.text.reply;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -7,7 +8,7 @@ import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 
-/** Turns the tokens of one reply into events, and ends it at a stop text. This class is not thread-safe. */
+/** Turns the tokens of one reply into events, and ends it at a stop text in its answer. Thoughts and calls may hold one. This class is not thread-safe. */
 public final class ReplyDecoder {
     private final Detokenizer detokenizer;
     private final Map<Integer, String> markerTokens;
@@ -29,14 +30,38 @@ public final class ReplyDecoder {
     }
 
     public List<ReplyEvent> next(int token) {
-        String text = stops.next(detokenizer.next(token) + markerTokens.getOrDefault(token, ""));
-        return parser == null ? asText(text) : parser.next(text);
+        String text = detokenizer.next(token) + markerTokens.getOrDefault(token, "");
+        return untilStop(parser == null ? asText(text) : parser.next(text));
     }
 
-    /** Returns what was held back. */
+    /** As {@link #end(boolean)}, for a reply that may have been cut off. */
     public List<ReplyEvent> end() {
-        String text = stops.next(detokenizer.end()) + stops.end();
-        return parser == null ? asText(text) : parser.end(text);
+        return end(false);
+    }
+
+    /**
+     * Returns what was held back.
+     *
+     * @param finished whether the model has ended its turn; only then is a call without its tags known to be one, and whole
+     */
+    public List<ReplyEvent> end(boolean finished) {
+        String text = detokenizer.end();
+        List<ReplyEvent> events = untilStop(parser == null ? asText(text) : parser.end(text, finished));
+        events.addAll(asText(stops.end()));
+        return events;
+    }
+
+    private List<ReplyEvent> untilStop(List<ReplyEvent> events) {
+        List<ReplyEvent> kept = new ArrayList<>();
+        for (ReplyEvent event : events) {
+            if (event instanceof ReplyEvent.Text(String text)) {
+                kept.addAll(asText(stops.next(text)));
+            } else if (!stops.stopped()) {
+                kept.addAll(asText(stops.end()));
+                kept.add(event);
+            }
+        }
+        return kept;
     }
 
     /** The stop text that has ended the reply, or null. */

@@ -55,7 +55,16 @@ final class ReplyGrammar {
                         String.join(" ", open, rules.textWithout(call.signs()), close, "(", calls(call), close, ")?"));
             }
         }
-        return rules.gbnf(thought(start) + " " + rules.anyOf(options));
+        return rules.gbnf(thought(start) + " " + rules.anyOf(options)) + leeway().comment;
+    }
+
+    private Leeway leeway() {
+        if (responseSchema != null
+                || choice.mode() == ToolChoice.Mode.REQUIRED
+                || tools.stream().anyMatch(Tool::strict)) {
+            return Leeway.NONE;
+        }
+        return choice.parallel() ? Leeway.ANY : Leeway.ONE_CALL;
     }
 
     private String thought(ReplyStart start) {

@@ -3,40 +3,92 @@ package shoal.bridge.model.text.reply;
 import static shoal.bridge.model.text.reply.Marker.GAP;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits the text of one reply into events as it streams. It takes time linear in the text, never throws, and gives the
  * same result however the text is cut. White space beside a marker is dropped; all other text is passed on.
+ *
+ * <p>What may be a call, but may as well be quoted, is read on {@link Trial}: its events are held back, and if the trial
+ * fails, the same characters are read again as text or thought.
  */
 final class ReplyParser {
-    private static final Pattern CHANNEL = Pattern.compile(Pattern.quote(KnownForms.CHANNEL));
     private static final Pattern SPACE = Pattern.compile("\\s");
+    private static final Pattern OBJECT = Pattern.compile(GAP + "(?=\\{)");
 
     private enum State {
         START,
         /** A marker has ended one part of the reply, and the next part has not begun. */
         BETWEEN,
+        HEADER,
+        /** After a header with a recipient. */
+        ADDRESSED,
         THOUGHT_START,
         THOUGHT,
         TEXT,
-        CALLS
+        /** On trial, in the wrapping before a call. */
+        BEFORE_CALL,
+        CALL,
+        AFTER_CALL
     }
 
-    private record Syntax(
-            Pattern thoughtOpen, Pattern thoughtClose, Pattern textOpen, Pattern textClose, CallParser calls) {}
+    /** What must happen for calls to count. */
+    private enum Trial {
+        NONE,
+        /** A tag or an earlier call has announced one: it must be valid. */
+        ANNOUNCED,
+        /** No tag marks them: they must be the whole answer. */
+        WHOLE_ANSWER,
+        /** They stand in code or in a thought: the model must end its turn with them. */
+        LAST
+    }
+
+    private record Syntax(Pattern thoughtOpen, Pattern thoughtClose, Pattern textOpen, Pattern textClose) {}
 
     private final Lookahead in = new Lookahead();
-    private final Events out = new Events();
+    private final Events out;
+    private final CodeSpans code = new CodeSpans();
     private final ToolSignatures tools;
+    private final CallParser own;
+    private final CallParser ownInText;
+    private final boolean ownIsBare;
+    private final Pattern ownLast;
+    private final @Nullable LooseCalls loose;
     private Syntax syntax;
     private State state;
     private boolean inChannels;
+    private ChannelHeader header = new ChannelHeader();
+    private CallReader reader;
+    private boolean lastWasValid;
+    private boolean answered;
 
-    ReplyParser(ReplyForm form, ToolSignatures tools, ReplyStart start) {
+    private Trial trial = Trial.NONE;
+    private State beforeTrial = State.TEXT;
+    private boolean calledOnTrial;
+    private boolean bareOnTrial;
+    private boolean closedThought;
+
+    /** No call begins before this position, up to which a trial has failed. So each character is read a bounded number of times. */
+    private long quietUntil;
+
+    ReplyParser(ReplyForm form, ToolSignatures tools, ReplyStart start, Leeway leeway) {
         this.tools = tools;
+        out = new Events(leeway == Leeway.ONE_CALL);
         syntax = syntax(form);
+        inChannels = form == KnownForms.HARMONY;
+        CallForm calls = form.calls();
+        boolean exact = leeway == Leeway.NONE;
+        own = new CallParser(calls, exact, tools, in, out);
+        ownInText = calls.afterText().equals(calls.first())
+                ? own
+                : new CallParser(calls.openedBy(calls.afterText()), exact, tools, in, out);
+        ownIsBare = calls.afterText().text().strip().startsWith("{");
+        ownLast = Pattern.compile(GAP + Marker.unlessBlank(calls.last().text()).looseRegex());
+        loose = exact || tools.isEmpty() ? null : new LooseCalls(calls, tools, in, out);
+        reader = own;
+        answered = start == ReplyStart.IN_TEXT;
         state = switch (start) {
             case MAY_THINK, NO_THOUGHT -> State.START;
             case THOUGHT_OPENED -> State.THOUGHT_START;
@@ -45,16 +97,11 @@ final class ReplyParser {
         };
     }
 
-    private Syntax syntax(ReplyForm form) {
+    private static Syntax syntax(ReplyForm form) {
         Pattern textOpen = Pattern.compile(pattern(form.textOpen())
                 + Pattern.quote(Markup.trailingSpace(form.textOpen().text())));
         Pattern textClose = Pattern.compile(form.textClose().regex());
-        return new Syntax(
-                pattern(form.thoughtOpen()),
-                pattern(form.thoughtClose()),
-                textOpen,
-                textClose,
-                new CallParser(form.calls(), tools, in, out));
+        return new Syntax(pattern(form.thoughtOpen()), pattern(form.thoughtClose()), textOpen, textClose);
     }
 
     private static Pattern pattern(Marker marker) {
@@ -67,11 +114,17 @@ final class ReplyParser {
         return out.drain();
     }
 
-    List<ReplyEvent> end(String lastPiece) {
+    /** @param finished whether the model has ended its turn, and was not cut off */
+    List<ReplyEvent> end(String lastPiece, boolean finished) {
         in.append(lastPiece);
-        in.end();
+        in.end(finished);
         parse();
-        syntax.calls.breakOff();
+        while (state == State.CALL || trial != Trial.NONE) {
+            state = state == State.CALL
+                    ? call()
+                    : finished && calledOnTrial && state != State.BEFORE_CALL ? pass() : fail();
+            parse();
+        }
         return out.drain();
     }
 
@@ -79,49 +132,88 @@ final class ReplyParser {
         while (in.ready()) {
             state = switch (state) {
                 case START -> start();
-                case BETWEEN -> between();
-                case THOUGHT_START -> in.take(SPACE) ? state : State.THOUGHT;
+                case BETWEEN -> in.take(SPACE) ? state : nextPart();
+                case HEADER -> header();
+                case ADDRESSED -> addressed();
+                // Some models open the thought that their prompt has opened.
+                case THOUGHT_START ->
+                    in.take(SPACE) || !inChannels && in.take(syntax.thoughtOpen) || in.waits() ? state : State.THOUGHT;
                 case THOUGHT -> thought();
                 case TEXT -> text();
-                case CALLS -> !syntax.calls.read() ? state : syntax.calls.endedWithCall() ? State.BETWEEN : State.TEXT;
+                case BEFORE_CALL -> beforeCall();
+                case CALL -> call();
+                case AFTER_CALL -> afterCall();
             };
         }
     }
 
     /** Files of gpt-oss come with all kinds of templates, so its channels are recognised under any. */
     private State start() {
-        if (in.at(CHANNEL)) {
+        if (!inChannels && in.at(KnownForms.CHANNEL_FIRST)) {
             syntax = syntax(KnownForms.HARMONY);
             inChannels = true;
-            return State.BETWEEN;
         }
         return nextPart();
     }
 
-    private State between() {
-        boolean skipped = in.take(SPACE)
-                || inChannels
-                        && Stream.of(syntax.thoughtOpen, syntax.thoughtClose, syntax.textOpen)
-                                .anyMatch(in::takeCutOff);
-        return skipped ? state : nextPart();
+    private State nextPart() {
+        if (inChannels) {
+            if (in.take(syntax.thoughtClose) || state == State.BETWEEN && in.takeCutOff(syntax.thoughtClose)) {
+                return State.BETWEEN;
+            }
+            if (in.at(ChannelHeader.START) || state == State.BETWEEN && in.isCutOff(ChannelHeader.START)) {
+                header = new ChannelHeader();
+                return State.HEADER;
+            }
+        } else if (in.take(syntax.thoughtOpen)) {
+            return State.THOUGHT_START;
+        } else if (in.take(syntax.thoughtClose)) {
+            return State.BETWEEN;
+        } else if (own.begins()) {
+            return reading(own);
+        } else if (in.take(syntax.textOpen)) {
+            return State.TEXT;
+        }
+        boolean announced = loose != null && (lastWasValid || loose.isAnnounced());
+        if (in.waits()) {
+            return state;
+        }
+        return loose == null || answered && !announced
+                ? State.TEXT
+                : begin(announced ? Trial.ANNOUNCED : Trial.WHOLE_ANSWER, State.TEXT);
     }
 
-    private State nextPart() {
-        if (in.take(syntax.thoughtOpen)) {
-            return State.THOUGHT_START;
+    private State header() {
+        if (!header.read(in)) {
+            return state;
         }
-        if (in.take(syntax.thoughtClose)) {
-            return State.BETWEEN;
+        return switch (header.body()) {
+            case THOUGHT -> State.THOUGHT_START;
+            case TEXT -> header.isComplete() ? State.TEXT : State.BETWEEN;
+            case CALL -> State.ADDRESSED;
+        };
+    }
+
+    private State addressed() {
+        String tool = header.tool(tools);
+        if (!tool.isEmpty() && in.take(OBJECT)) {
+            var arguments = new CallParser(KnownForms.HARMONY.calls(), false, tools, in, out);
+            arguments.begin(tool);
+            return reading(arguments);
         }
-        if (syntax.calls.begins(false)) {
-            return State.CALLS;
+        if (in.waits()) {
+            return state;
         }
-        return in.take(syntax.textOpen) || in.ready() ? State.TEXT : state;
+        out.text().append(header.written());
+        return State.TEXT;
     }
 
     private State thought() {
-        if (in.take(syntax.thoughtClose) || inChannels && in.at(CHANNEL)) {
+        if (in.take(syntax.thoughtClose) || inChannels && in.at(ChannelHeader.TAG)) {
             return State.BETWEEN;
+        }
+        if (!inChannels && mayBegin() && loose != null && (loose.isAnnounced() || !ownIsBare && ownInText.isAhead())) {
+            return begin(Trial.LAST, State.THOUGHT);
         }
         if (in.ready()) {
             out.thought().append(in.next());
@@ -130,15 +222,134 @@ final class ReplyParser {
     }
 
     private State text() {
-        if (syntax.calls.begins(true)) {
-            return State.CALLS;
+        if (inChannels && !code.inLine() && in.at(ChannelHeader.TAG)) {
+            return State.BETWEEN;
         }
-        if (in.take(syntax.textClose)) {
+        if (!inChannels && mayBegin()) {
+            boolean quotable = code.inCode() || ownIsBare;
+            if (ownInText.isAhead()) {
+                return quotable ? begin(Trial.LAST, State.TEXT) : ownInText.begins() ? reading(ownInText) : state;
+            }
+            if (loose != null && loose.isAnnounced()) {
+                return begin(code.inCode() ? Trial.LAST : Trial.ANNOUNCED, State.TEXT);
+            }
+        }
+        if (!code.inLine() && in.take(syntax.textClose)) {
             return State.BETWEEN;
         }
         if (in.ready()) {
-            out.text().append(in.next());
+            char c = in.next();
+            code.accept(c);
+            out.text().append(c);
+            answered |= !Character.isWhitespace(c);
+            lastWasValid = false;
         }
         return state;
+    }
+
+    private boolean mayBegin() {
+        return !tools.isEmpty() && in.position() >= quietUntil;
+    }
+
+    private State reading(CallReader begun) {
+        reader = begun;
+        return State.CALL;
+    }
+
+    private State beforeCall() {
+        // An example in a bare object does not become a call because a real one follows it.
+        if (bareOnTrial && (own.isAhead() || Objects.requireNonNull(loose).isAnnounced())) {
+            return fail();
+        }
+        if (ownInText.begins()) {
+            return reading(ownInText);
+        }
+        CallReader begun = loose == null ? null : loose.begins();
+        if (begun != null) {
+            bareOnTrial |= trial == Trial.WHOLE_ANSWER
+                    && !calledOnTrial
+                    && !Objects.requireNonNull(loose).isTagged();
+            return reading(begun);
+        }
+        return loose != null && loose.skipsWrapping() || in.waits() ? state : fail();
+    }
+
+    private State call() {
+        CallReader.Result result = reader.read();
+        if (result == CallReader.Result.PENDING) {
+            return state;
+        }
+        boolean valid = result == CallReader.Result.VALID;
+        if (trial != Trial.NONE) {
+            // Arguments that never closed may have swallowed the end of the thought.
+            boolean swallowed = beforeTrial == State.THOUGHT && in.hasPassed(syntax.thoughtClose, quietUntil - 1);
+            quietUntil = in.position();
+            if (!valid || swallowed) {
+                return fail();
+            }
+            calledOnTrial = true;
+        }
+        lastWasValid = valid;
+        return trial == Trial.ANNOUNCED ? pass() : State.AFTER_CALL;
+    }
+
+    private State afterCall() {
+        if (!closedThought && reader.continues()) {
+            return State.CALL;
+        }
+        if (in.take(ownLast) || in.takeCutOff(ownLast) || loose != null && loose.skipsClosing() || in.waits()) {
+            return state;
+        }
+        if (trial == Trial.NONE) {
+            return State.BETWEEN;
+        }
+        if (beforeTrial == State.THOUGHT && !closedThought && in.take(syntax.thoughtClose)) {
+            closedThought = true;
+            return state;
+        }
+        if (in.take(SPACE) || in.take(syntax.textClose) || in.waits()) {
+            return state;
+        }
+        if (loose != null) {
+            loose.reset(true);
+        }
+        return closedThought ? fail() : State.BEFORE_CALL;
+    }
+
+    private State begin(Trial kind, State otherwise) {
+        trial = kind;
+        beforeTrial = otherwise;
+        quietUntil = in.position() + 1;
+        in.mark();
+        out.hold();
+        if (loose != null) {
+            loose.reset(false);
+        }
+        return State.BEFORE_CALL;
+    }
+
+    private State pass() {
+        in.unmark();
+        out.release();
+        endTrial();
+        return State.AFTER_CALL;
+    }
+
+    private State fail() {
+        in.returnToMark();
+        out.discard();
+        endTrial();
+        lastWasValid = false;
+        if (loose != null) {
+            loose.reset(false);
+        }
+        return beforeTrial;
+    }
+
+    private void endTrial() {
+        trial = Trial.NONE;
+        calledOnTrial = false;
+        bareOnTrial = false;
+        closedThought = false;
     }
 }

@@ -1,9 +1,10 @@
 package shoal.bridge.model.text.reply;
 
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.json.JsonMapper;
@@ -11,6 +12,9 @@ import tools.jackson.databind.json.JsonMapper;
 /** What a parser must know of a request's tools: their names, and their parameters' types if the model's form leaves those open. */
 public final class ToolSignatures {
     public static final ToolSignatures NONE = new ToolSignatures(Map.of());
+
+    /** gpt-oss and Kimi K2 see their tools under this namespace, and other models imitate them. */
+    static final String NAMESPACE = "functions.";
 
     private static final int NESTED_DEPTH = 6;
 
@@ -46,8 +50,20 @@ public final class ToolSignatures {
         return byName.isEmpty();
     }
 
-    Set<String> names() {
-        return byName.keySet();
+    /** Matches the name of any offered tool, the longest first. */
+    String regex() {
+        return byName.keySet().stream()
+                .sorted(Comparator.comparingInt(String::length).reversed())
+                .map(Pattern::quote)
+                .collect(Marker.anyOf());
+    }
+
+    /** The offered tool that a model means by this name, or the empty string. */
+    String named(String written) {
+        String name = byName.containsKey(written) || !written.startsWith(NAMESPACE)
+                ? written
+                : written.substring(NAMESPACE.length());
+        return byName.containsKey(name) ? name : "";
     }
 
     ValueType parameters(String name) {

@@ -204,7 +204,7 @@ class ChatFormatTest {
         List<Integer> prompt = family.prompt(List.of());
         Function<String, List<ReplyEvent>> under = gbnf -> family.format()
                 .parser(prompt, Continuation.NONE, ToolSignatures.NONE, gbnf)
-                .end("yes");
+                .end("yes", true);
         assertEquals(List.of(new ReplyEvent.Text("yes")), under.apply("root ::= \"yes\""));
         assertEquals(
                 List.of(new ReplyEvent.Thought("yes")),
@@ -234,7 +234,7 @@ class ChatFormatTest {
                     List.of(text.isEmpty() ? new ReplyEvent.Thought(" so") : new ReplyEvent.Text(" so")),
                     family.format()
                             .parser(prompt, Continuation.of(messages, variables), ToolSignatures.NONE, "")
-                            .end(" so"));
+                            .end(" so", true));
         }
     }
 

@@ -135,19 +135,24 @@ record Family(String name, ChatTemplate template, Tokenizer tokenizer, ChatForma
                 "");
         List<ReplyEvent> events = new ArrayList<>();
         tokens.forEach(token -> events.addAll(decoder.next(token)));
-        events.addAll(decoder.end());
+        events.addAll(decoder.end(true));
         return Reply.of(events);
     }
 
     /** Parses the text in pieces whose lengths the supplier gives. */
     Reply parse(List<Integer> prompt, List<?> tools, String text, Supplier<Integer> lengths) {
+        return parse(prompt, tools, text, lengths, true);
+    }
+
+    /** @param finished whether the model has ended its turn after the text */
+    Reply parse(List<Integer> prompt, List<?> tools, String text, Supplier<Integer> lengths, boolean finished) {
         ReplyParser parser = format.parser(prompt, Continuation.NONE, format.signatures(tools, ToolChoice.AUTO), "");
         List<ReplyEvent> events = new ArrayList<>();
         for (int from = 0, to; from < text.length(); from = to) {
             to = Math.min(text.length(), from + lengths.get());
             events.addAll(parser.next(text.substring(from, to)));
         }
-        events.addAll(parser.end(""));
+        events.addAll(parser.end("", finished));
         return Reply.of(events);
     }
 

@@ -77,18 +77,22 @@ class RoundTripTest {
         return families;
     }
 
+    /** How many calls of one message the template writes in one turn. */
+    static int mostCalls(Family family) {
+        return family.name().matches(".*(Llama-3.1|gpt-oss|GigaChat3).*")
+                ? 1
+                : family.name().contains("Distill-Llama") ? 2 : 3;
+    }
+
     @ParameterizedTest
     @MethodSource("families")
     void renderedCallsComeBack(Family family) {
         var random = new Random(SEED + family.name().hashCode());
-        int mostCalls = family.name().matches(".*(Llama-3.1|gpt-oss|GigaChat3).*")
-                ? 1
-                : family.name().contains("Distill-Llama") ? 2 : 3;
         for (int round = 0; round < ROUNDS; round++) {
             List<Reply.Call> calls = new ArrayList<>();
             List<Object> tools = new ArrayList<>();
             String name = List.of("get_", "mcp__fs-", "a.").get(random.nextInt(3));
-            for (int i = round % mostCalls; i >= 0; i--) {
+            for (int i = round % mostCalls(family); i >= 0; i--) {
                 name += Integer.toString(random.nextInt(1 << 20), 36); // Each name begins with the one before.
                 Object arguments = object(random, 2, !family.name().equals("MiniMax-M3")); // That template drops nulls.
                 calls.add(new Reply.Call(name, arguments));
@@ -209,7 +213,7 @@ class RoundTripTest {
     }
 
     /** What the model would have generated for this message: its rendering without the prompt. The probes play no part in it. */
-    private static String written(Family family, List<?> tools, String thought, String text, List<Reply.Call> calls) {
+    static String written(Family family, List<?> tools, String thought, String text, List<Reply.Call> calls) {
         Map<String, Object> message = new HashMap<>(Map.of("role", "assistant", "content", text));
         if (!thought.isEmpty()) {
             message.put("reasoning_content", thought);
@@ -287,7 +291,7 @@ class RoundTripTest {
         };
     }
 
-    private static Object schemaOf(@Nullable Object value) {
+    static Object schemaOf(@Nullable Object value) {
         Map<String, Object> schema = new HashMap<>(Map.of("type", Schema.typeOf(value), "description", "A value."));
         if (value instanceof List<?> items) {
             schema.put("items", schemaOf(items.isEmpty() ? "" : items.getFirst()));
