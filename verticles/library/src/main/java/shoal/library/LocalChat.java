@@ -112,7 +112,7 @@ final class LocalChat extends LocalBackend {
             throw failure;
         }
         caches.keep(cacheKey, cache, request.prompt().length);
-        decoder.end().forEach(event -> job.send(new Job.Piece(event)));
+        decoder.end(generation.stop() == Generation.Stop.EOS).forEach(event -> job.send(new Job.Piece(event)));
         return new Job.Ended(
                 generation.stop() == Generation.Stop.LENGTH && decoder.stopText() == null,
                 new Answer.Usage(

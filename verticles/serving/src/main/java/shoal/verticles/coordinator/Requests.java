@@ -518,7 +518,8 @@ final class Requests {
             if (over) {
                 return;
             }
-            List<ReplyEvent> rest = decoder.end(); // If this throws, the answer is still open for its failure.
+            // If this throws, the answer is still open for its failure.
+            List<ReplyEvent> rest = decoder.end(reason == Frame.StopReason.EOS);
             end();
             if (inJournal) {
                 desk.end(request.id(), reason);
