@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
@@ -87,29 +88,31 @@ public final class JsonSchemaGrammar {
         Keywords.refuseUnsupported(schema);
         schema.keySet().stream().filter(Keywords::isUnknown).forEach(unknownKeys);
         if (Boolean.TRUE.equals(schema.get("nullable"))) { // OpenAPI 3.0 has no type "null".
-            return alternatives(without(schema, "nullable")) + " | null";
+            Map<String, @Nullable Object> rest = without(schema, "nullable");
+            return SchemaOptions.exist(rest, schemas) ? alternatives(rest) + " | null" : "null";
         }
         if (schema.containsKey("$ref") && !Keywords.constrain(without(schema, "$ref"))) {
             return visit(schemas.target(schema));
         }
-        if (schema.containsKey("$ref") || schema.containsKey("allOf")) {
-            return visitMap(schemas.expanded(schema));
-        }
         for (String key : List.of("anyOf", "oneOf")) {
-            if (schema.containsKey(key)) {
-                Map<String, @Nullable Object> rest = without(schema, key);
-                List<String> options = new ArrayList<>();
-                for (Object option : list(schema.get(key), key)) {
-                    options.add(
-                            Keywords.constrain(rest)
-                                    ? rules.add(visitMap(schemas.merge(rest, schemas.expanded(option))))
-                                    : visit(option));
+            // These options keep their own rules, which others may share.
+            if (schema.containsKey(key) && !Keywords.constrain(without(schema, key))) {
+                List<String> options = list(schema.get(key), key).stream()
+                        .filter(option -> SchemaOptions.exist(option, schemas))
+                        .map(this::visit)
+                        .toList();
+                if (!options.isEmpty()) {
+                    return String.join(" | ", options);
                 }
-                if (options.isEmpty()) {
-                    throw new MalformedException("the JSON schema's '" + key + "' is empty");
-                }
-                return String.join(" | ", options);
             }
+        }
+        if (Stream.of("$ref", "allOf", "anyOf", "oneOf").anyMatch(schema::containsKey)) {
+            List<Map<String, @Nullable Object>> options = SchemaOptions.of(schema, schemas);
+            return options.size() == 1
+                    ? visitMap(options.getFirst())
+                    : options.stream()
+                            .map(option -> rules.add(visitMap(option)))
+                            .collect(Collectors.joining(" | "));
         }
         if (schema.containsKey("const") || schema.containsKey("enum")) {
             return ListedValues.of(schema).stream().map(JsonLiteral::gbnf).collect(Collectors.joining(" | "));

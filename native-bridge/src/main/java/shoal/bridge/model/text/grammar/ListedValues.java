@@ -5,7 +5,6 @@ import static shoal.bridge.model.text.grammar.SchemaValues.list;
 import static shoal.bridge.model.text.grammar.SchemaValues.shortened;
 import static shoal.bridge.model.text.grammar.SchemaValues.text;
 import static shoal.bridge.model.text.grammar.SchemaValues.types;
-import static shoal.bridge.model.text.grammar.SchemaValues.without;
 
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -22,11 +21,32 @@ import shoal.codec.base.MalformedException;
 /** Finds the values of a schema that has few: an enum, a constant, a boolean, or a short range of integers. */
 final class ListedValues {
     private static final int MAX_INTEGERS = 256;
+    private static final String NONE = "the JSON schema allows none of the values that it lists";
 
     private ListedValues() {}
 
     /** The values that a schema lists, except those that something else in it forbids. */
     static List<@Nullable Object> of(Map<String, @Nullable Object> schema) {
+        List<@Nullable Object> allowed = allowed(schema);
+        if (allowed.isEmpty()) {
+            throw new MalformedException(NONE);
+        }
+        return allowed;
+    }
+
+    /** @throws SchemaMerger.Contradiction if the schema lists values and forbids them all */
+    static void requireAny(Map<String, @Nullable Object> schema) {
+        if ((schema.containsKey("const") || schema.containsKey("enum"))
+                && allowed(schema).isEmpty()) {
+            throw new SchemaMerger.Contradiction(NONE);
+        }
+    }
+
+    static boolean same(@Nullable Object a, @Nullable Object b) {
+        return Objects.equals(canonical(a), canonical(b));
+    }
+
+    private static List<@Nullable Object> allowed(Map<String, @Nullable Object> schema) {
         List<?> all = schema.containsKey("enum") ? list(schema.get("enum"), "enum") : null;
         if (all != null && all.isEmpty()) {
             throw new MalformedException("the JSON schema's 'enum' is empty");
@@ -39,16 +59,13 @@ final class ListedValues {
         List<@Nullable Object> allowed = new ArrayList<>(Objects.requireNonNull(values));
         allowed.forEach(JsonLiteral::gbnf); // It refuses what JSON cannot hold.
         allowed.removeIf(value -> !allows(schema, value));
-        if (allowed.isEmpty()) {
-            throw new MalformedException("the JSON schema allows none of the values that it lists");
-        }
         return allowed;
     }
 
     /** Returns all values of a schema, each once, or null if they cannot be listed. */
     static @Nullable List<@Nullable Object> finite(@Nullable Object schema, SchemaMerger schemas) {
         List<@Nullable Object> values = new ArrayList<>();
-        if (!collect(schemas.expanded(schema), schemas, values, 0)) {
+        if (!SchemaOptions.of(schema, schemas).stream().allMatch(option -> collect(option, schemas, values))) {
             return null;
         }
         Set<@Nullable Object> seen = new HashSet<>();
@@ -57,17 +74,8 @@ final class ListedValues {
     }
 
     private static boolean collect(
-            Map<String, @Nullable Object> schema, SchemaMerger schemas, List<@Nullable Object> values, int depth) {
+            Map<String, @Nullable Object> schema, SchemaMerger schemas, List<@Nullable Object> values) {
         Keywords.refuseUnsupported(schema);
-        for (String key : List.of("anyOf", "oneOf")) {
-            if (schema.containsKey(key)) {
-                Map<String, @Nullable Object> rest = without(schema, key);
-                return depth < SchemaValues.MAX_DEPTH
-                        && list(schema.get(key), key).stream()
-                                .allMatch(option -> collect(
-                                        schemas.merge(rest, schemas.expanded(option)), schemas, values, depth + 1));
-            }
-        }
         if (schema.containsKey("const") || schema.containsKey("enum")) {
             schemas.charge(schema.get("enum") instanceof List<?> all ? all.size() : 1);
             values.addAll(of(schema));

@@ -56,10 +56,11 @@ final class ObjectGrammar {
         if (schema.get("propertyNames") == null) {
             return null;
         }
-        Map<String, @Nullable Object> keys =
-                schemas.merge(schemas.expanded(schema.get("propertyNames")), Map.of("type", "string"));
+        List<Map<String, @Nullable Object>> options =
+                SchemaOptions.of(Map.of("type", "string", "allOf", List.of(schema.get("propertyNames"))), schemas);
+        Map<String, @Nullable Object> keys = options.size() == 1 ? options.getFirst() : Map.of("anyOf", options);
         Keywords.refuseUnsupported(keys);
-        if ((keys.containsKey("anyOf") || keys.containsKey("oneOf")) && ListedValues.finite(keys, schemas) == null) {
+        if (options.size() > 1 && ListedValues.finite(keys, schemas) == null) {
             throw new MalformedException(
                     "the JSON schema's 'propertyNames' has alternatives; list the names, or give one pattern");
         }

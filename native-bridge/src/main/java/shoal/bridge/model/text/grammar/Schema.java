@@ -36,25 +36,14 @@ public final class Schema {
     public List<Schema> cases() {
         List<Schema> cases = new ArrayList<>();
         if (!node.equals(false)) {
-            collect(merger.expanded(node), cases, 0);
+            SchemaOptions.of(node, merger).forEach(option -> collect(option, cases));
         }
         return cases;
     }
 
-    private void collect(Map<String, @Nullable Object> schema, List<Schema> cases, int depth) {
+    private void collect(Map<String, @Nullable Object> schema, List<Schema> cases) {
         merger.charge(1 + schema.size());
-        if (depth > SchemaValues.MAX_DEPTH) {
-            throw new MalformedException("the JSON schema's alternatives run in a circle");
-        }
-        String union = schema.containsKey("anyOf") ? "anyOf" : "oneOf";
-        if (Boolean.TRUE.equals(schema.get("nullable"))) {
-            collect(SchemaValues.without(schema, "nullable"), cases, depth + 1);
-            cases.add(typed(ANYTHING, "null"));
-        } else if (schema.containsKey(union)) {
-            for (Object option : SchemaValues.list(schema.get(union), union)) {
-                collect(merger.merge(SchemaValues.without(schema, union), merger.expanded(option)), cases, depth + 1);
-            }
-        } else if (schema.containsKey("const") || schema.containsKey("enum")) {
+        if (schema.containsKey("const") || schema.containsKey("enum")) {
             for (Object value : ListedValues.of(schema)) {
                 merger.charge(1);
                 cases.add(typed(Collections.singletonMap("const", value), typeOf(value)));

@@ -80,6 +80,9 @@ final class SchemaDocument {
                 entry.setValue(copy(entry.getValue(), inner, depth + 1));
             }
         }
+        if (schema.remove("x-nullable", true)) { // Swagger 2 has no "nullable".
+            schema.put("nullable", true);
+        }
         moveExclusiveLimit(schema, "minimum", "exclusiveMinimum");
         moveExclusiveLimit(schema, "maximum", "exclusiveMaximum");
         return schema;

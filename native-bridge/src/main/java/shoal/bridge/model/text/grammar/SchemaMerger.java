@@ -6,7 +6,6 @@ import static shoal.bridge.model.text.grammar.SchemaValues.map;
 import static shoal.bridge.model.text.grammar.SchemaValues.shortened;
 import static shoal.bridge.model.text.grammar.SchemaValues.text;
 import static shoal.bridge.model.text.grammar.SchemaValues.types;
-import static shoal.bridge.model.text.grammar.SchemaValues.without;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,7 +29,13 @@ final class SchemaMerger {
         }
     }
 
-    private int depth;
+    /** No value fits an option. Other options of its schema may remain, so {@link SchemaOptions} decides. */
+    static final class Contradiction extends RuntimeException {
+        Contradiction(String message) {
+            super(message, null, false, false);
+        }
+    }
+
     private int valuesRead;
 
     /** Returns what the schema's $ref points to. */
@@ -40,33 +45,6 @@ final class SchemaMerger {
         }
         charge(size(reference.toString()));
         return reference.target();
-    }
-
-    /** A schema with its reference, if any, and its allOf put in. */
-    Map<String, @Nullable Object> expanded(@Nullable Object schema) {
-        if (++depth > SchemaValues.MAX_DEPTH) {
-            throw new MalformedException(
-                    "the JSON schema's references and allOf run in a circle, or deeper than " + SchemaValues.MAX_DEPTH);
-        }
-        try {
-            if (Boolean.TRUE.equals(schema)) {
-                return Map.of();
-            }
-            Map<String, @Nullable Object> result = map(schema, "a schema");
-            if (result.containsKey("$ref")) {
-                result = merge(without(result, "$ref"), expanded(target(result)));
-            }
-            if (result.containsKey("allOf")) {
-                List<?> parts = list(result.get("allOf"), "allOf");
-                result = without(result, "allOf");
-                for (Object part : parts) {
-                    result = merge(result, expanded(part));
-                }
-            }
-            return result;
-        } finally {
-            depth--;
-        }
     }
 
     /**
@@ -100,9 +78,12 @@ final class SchemaMerger {
         return b.equals(false) ? b : Map.of("allOf", Arrays.asList(a, b));
     }
 
-    /** What both allow. */
+    /** What both allow; neither has references or alternatives. @throws Contradiction if that is nothing */
     Map<String, @Nullable Object> merge(Map<String, @Nullable Object> a, Map<String, @Nullable Object> b) {
         charge(1 + a.size() + b.size());
+        if (a.containsKey("const") && b.containsKey("const") && !ListedValues.same(a.get("const"), b.get("const"))) {
+            throw new Contradiction("the JSON schema wants two different constants at once");
+        }
         Map<String, @Nullable Object> merged = new LinkedHashMap<>(asOthers(a, b));
         asOthers(b, a).forEach((key, value) -> {
             Object mine = merged.putIfAbsent(key, value);
@@ -140,14 +121,18 @@ final class SchemaMerger {
                                 }
                             }
                             if (both.isEmpty()) {
-                                throw new MalformedException("the JSON schema wants the types "
+                                throw new Contradiction("the JSON schema wants the types "
                                         + shortened(types(mine) + " and " + types(value)) + " at once");
                             }
                             yield new ArrayList<>(both);
                         }
+                        case "const" -> mine;
                         case "enum" -> {
                             List<Object> both = new ArrayList<>(list(mine, key));
                             both.retainAll(new HashSet<>(list(value, key)));
+                            if (both.isEmpty()) {
+                                throw new Contradiction("the JSON schema wants values from two lists that share none");
+                            }
                             yield both;
                         }
                         case "minimum", "exclusiveMinimum", "minLength", "minItems" ->
@@ -175,14 +160,7 @@ final class SchemaMerger {
                                     + "' in two places that must both hold; say it once");
                     });
         });
-        if (!allowsNull(a) || !allowsNull(b)) {
-            merged.remove("nullable");
-        }
         return merged;
-    }
-
-    private static boolean allowsNull(Map<String, @Nullable Object> schema) {
-        return Boolean.TRUE.equals(schema.get("nullable")) || !Keywords.constrain(schema);
     }
 
     /** What is referred to is read again each time, so a small schema may ask for endless work. */
