@@ -257,6 +257,12 @@ class ChatCommandTest {
         assertTrue(err.contains("(thinking) Hm"), err);
         run("Sure?\n", "chat", "--model", "G/model.gguf", "--grammar", grammar, "--json");
         assertEquals("Hm", JSON.readTree(out).get("reasoning_content").asString());
+        run("Sure?\n", "chat", "--model", "G/model.gguf", "--grammar", grammar, "--json", "--stop=m", "--stop=e");
+        assertEquals(
+                List.of("Hm", "Y", "stop"),
+                Stream.of("reasoning_content", "content", "stopped")
+                        .map(key -> JSON.readTree(out).get(key).asString())
+                        .toList());
     }
 
     /** Whose template writes the space before the answer itself, once the answer is a turn that was. */

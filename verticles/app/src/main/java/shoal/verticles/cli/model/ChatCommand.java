@@ -387,7 +387,7 @@ public final class ChatCommand implements Callable<Integer> {
                     ids.stream().mapToInt(Integer::intValue).toArray(),
                     Math.min(tokens, room),
                     sampling.withSeed(seed),
-                    stops,
+                    List.of(), // The decoder applies them, since it knows the answer from the thoughts.
                     drafter,
                     false);
             interrupted.set(false);
@@ -402,26 +402,27 @@ public final class ChatCommand implements Callable<Integer> {
 
                 @Override
                 public boolean wantsMore() {
-                    return !interrupted.get();
+                    return !interrupted.get() && decoder.stopText() == null;
                 }
             });
             display.waited();
             reply.add(decoder.end());
             messages.add(reply.message());
-            if (generation.stop() == Generation.Stop.CANCELLED
-                    && generation.tokens().isEmpty()) {
+            Generation.Stop stopped = decoder.stopText() == null ? generation.stop() : Generation.Stop.STOP;
+            if (stopped == Generation.Stop.CANCELLED && generation.tokens().isEmpty()) {
                 stoppedEmpty = messages.getLast();
             }
-            tell(generation, logprobs, room);
+            tell(generation, stopped, logprobs, room);
         }
 
-        private void tell(Generation generation, List<Map<String, Object>> logprobs, int room) {
+        private void tell(
+                Generation generation, Generation.Stop stopped, List<Map<String, Object>> logprobs, int room) {
             if (json) {
                 Map<String, Object> reply = new LinkedHashMap<>(messages.getLast());
                 reply.put("prompt_tokens", generation.promptTokens().size());
                 reply.put("tokens", generation.tokens().size());
                 prefixOptions.tell(reply);
-                reply.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
+                reply.put("stopped", stopped.name().toLowerCase(Locale.ROOT));
                 if (sampling.logprobs() > 0) {
                     reply.put("logprobs", logprobs);
                 }
@@ -429,7 +430,7 @@ public final class ChatCommand implements Callable<Integer> {
                 return;
             }
             out.println();
-            switch (generation.stop()) {
+            switch (stopped) {
                 case EOS, STOP -> {}
                 case CANCELLED -> System.err.println("(stopped)");
                 case LENGTH ->
