@@ -1,5 +1,6 @@
 package shoal.verticles.api.http;
 
+import java.util.Locale;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
@@ -20,14 +21,19 @@ public final class Access {
 
     private static final Pattern LOOPBACK = Pattern.compile("(?i)(.*\\.)?localhost|127(\\.\\d+){1,3}|\\[?::1]?");
 
-    private final boolean loopback;
+    /** How a container reaches its host's loopback, under Docker and Podman. Nobody can register a name in {@code .internal}. */
+private static final Set<String> CONTAINER_HOSTS = Set.of("host.docker.internal", "gateway.docker.internal", "host.containers.internal");
+
+private final boolean loopback;
+private final Set<String> hosts;
     private final Set<String> origins;
     private final byte @Nullable [] key;
 
     /** @param key null if any client may ask */
     public Access(Profile.Api settings, @Nullable String key) {
         loopback = settings.isLoopback();
-        origins = settings.allowedOrigins();
+        hosts = settings.allowedHosts();
+origins = settings.allowedOrigins();
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
     }
 
@@ -35,15 +41,17 @@ public final class Access {
     public void checkHost(RoutingContext request) {
         var authority = request.request().authority();
         if (loopback
-                && (authority == null || !LOOPBACK.matcher(authority.host()).matches())) {
+                && (authority == null || !isOwn(authority.host()))) {
             throw ApiException.of(
                     403,
                     "host_not_allowed",
-                    "this door answers to localhost alone, not to " + authority
-                            + "; set api.host to be reached by another name");
-        }
-        request.next();
-    }
+                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts"); } request.next(); }
+
+private boolean isOwn(String sent) {
+    String host = sent.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
+    return LOOPBACK.matcher(host).matches() || CONTAINER_HOSTS.contains(host)
+        || hosts.stream().anyMatch(own -> own.startsWith("*") ? host.endsWith(own.substring(1)) : host.equals(own));
+}
 
     /** Answers CORS preflights, which never carry the key. */
     public void checkOrigin(RoutingContext request) {
