@@ -179,18 +179,18 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         members.forEach(member -> member.write(out));
         out.putVarint(removed.size());
         removed.stream().sorted().forEach(out::putLong);
+        charter.writePresets(out);
         return Signed.of(Signed.Purpose.ROSTER, out, owner);
     }
 
     /** @throws MalformedException unless the owner signed it */
     public static Roster open(Signed signed, NodeId owner) {
-        return signed.open(
-                Signed.Purpose.ROSTER,
-                owner,
-                in -> new Roster(
-                        in.readVarint("version", 1, Varint.MAX - 1),
-                        Charter.read(in),
-                        Fields.readList(in, "members", MAX_MEMBERS, () -> Member.read(in)),
-                        Set.copyOf(Fields.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial")))));
+        return signed.open(Signed.Purpose.ROSTER, owner, in -> {
+            long version = in.readVarint("version", 1, Varint.MAX - 1);
+            Charter charter = Charter.read(in);
+            List<Member> members = Fields.readList(in, "members", MAX_MEMBERS, () -> Member.read(in));
+            List<Long> removed = Fields.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial"));
+            return new Roster(version, charter.readPresets(in), members, Set.copyOf(removed));
+        });
     }
 }

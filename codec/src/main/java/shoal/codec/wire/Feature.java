@@ -27,7 +27,9 @@ public enum Feature {
     /** The sender accepts {@link Frame.ExportSpans} and {@link Frame.DoorTrace}, whether or not it exports traces. */
     TRACES(null),
     /** The sender knows {@link StreamKind#GROUP}; it may still refuse such streams. */
-    GROUPS(null);
+    GROUPS(null),
+    /** The sender applies the {@link ModelPreset}s of its roster when it coordinates. */
+    PRESETS(null);
 
     private final @Nullable StreamKind stream;
 

@@ -287,6 +287,9 @@ final class Greeting {
         features.add(Feature.PREFIXES.text());
         features.add(Feature.EXPERTS.text());
         features.add(Feature.TRACES.text());
+        if (settings.role() == Role.COORDINATOR) {
+            features.add(Feature.PRESETS.text());
+        }
         if (settings.role() == Role.NODE || settings.role() == Role.COORDINATOR) {
             features.add(Feature.AUDIT.text());
         }
