@@ -12,11 +12,14 @@ import io.vertx.ext.web.handler.BodyHandler;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.generation.Generator;
@@ -57,6 +60,7 @@ public final class ApiVerticle extends VerticleBase {
     private final PeerRoute peerRoute;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
+    private Supplier<Map<String, ModelPreset>> presets = Map::of;
     private boolean isGateway;
     private int port;
 
@@ -85,6 +89,12 @@ public final class ApiVerticle extends VerticleBase {
     /** Call it before the verticle is deployed. */
     public ApiVerticle tracedBy(Tracer given) {
         tracer = given;
+        return this;
+    }
+
+    /** Call it before the verticle is deployed. @param given as for {@link ModelRouter} */
+    public ApiVerticle expecting(Supplier<Map<String, ModelPreset>> given) {
+        presets = given;
         return this;
     }
 
@@ -123,7 +133,7 @@ public final class ApiVerticle extends VerticleBase {
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
         var doors = new Doors(vertx, endpoint, bus, profile);
-        var models = new ModelRouter(bus, bodies, metrics, doors, inner);
+        var models = new ModelRouter(bus, bodies, metrics, doors, inner, presets);
         var generator = new Generator(vertx, bus, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, profile);
 
@@ -152,7 +162,7 @@ public final class ApiVerticle extends VerticleBase {
         }
         status.mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), profile).mount(router);
-        peerRoute.mount(router);
+        peerRoute.mount(router, models::fileOf);
         exactRoutes(router).forEach(route -> traced.add(route.getPath()));
         router.route().handler(unknown(router));
 

@@ -17,6 +17,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -33,6 +34,7 @@ public final class LocalSwarm implements AutoCloseable {
     private final LinkedHashMap<RoleProcess, Thread> running = new LinkedHashMap<>();
     private final CompletableFuture<Boolean> failed = new CompletableFuture<>();
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
+    private final Map<String, ModelPreset> presets = new HashMap<>();
     private final @Nullable SwarmBook book;
     private @Nullable Endpoint bootstrap;
 
@@ -84,6 +86,7 @@ public final class LocalSwarm implements AutoCloseable {
             process.fetchThrough(node);
         }
         process.beforeVerticles(listener);
+        process.serveWith(presets.getOrDefault(name, ModelPreset.NONE));
         process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
         running.put(process, Thread.ofPlatform().name(name).start(() -> {
             try {
@@ -105,6 +108,11 @@ public final class LocalSwarm implements AutoCloseable {
     /** Lets a bench stand between the role that will be started under this name and its kernels. */
     public void aroundKernels(String name, UnaryOperator<Kernels> decorator) {
         aroundKernels.put(name, decorator);
+    }
+
+    /** Gives the coordinator that will be started under this name the preset of its model. */
+    public void serveWith(String name, ModelPreset preset) {
+        presets.put(name, preset);
     }
 
     /** The rendezvous' address, by which further nodes join. */

@@ -29,6 +29,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
@@ -82,6 +83,7 @@ public final class RoleProcess {
     private UnaryOperator<Peers> aroundComputing = UnaryOperator.identity();
     private UnaryOperator<Kernels> aroundKernels = UnaryOperator.identity();
     private @Nullable CommandBus lender;
+    private ModelPreset preset = ModelPreset.NONE;
     private volatile Tracer tracer = Tracer.OFF;
     private volatile boolean inHaste;
     private volatile @Nullable String lostDevice;
@@ -221,6 +223,11 @@ public final class RoleProcess {
         aroundKernels = decorator;
     }
 
+    /** What a coordinator serves its model with. Call it before {@link #run}. */
+    void serveWith(ModelPreset given) {
+        preset = given;
+    }
+
     CompletableFuture<Boolean> ready() {
         return ready;
     }
@@ -324,8 +331,8 @@ public final class RoleProcess {
         OwnTracker own =
                 role == Role.RENDEZVOUS && profile.tracker().enabled() ? OwnTracker.start(quic.vertx(), profile) : null;
         tracker = own;
-        var verticles =
-                new RoleVerticles(profile, role, software, quic, bus, opened, host, book, table, own, lender, tracer);
+        var verticles = new RoleVerticles(
+                profile, role, software, quic, bus, opened, host, book, table, own, lender, tracer, preset);
         verticles.all(aroundComputing.apply(quic), aroundKernels).forEach(now::deploy);
         if (own != null) {
             LOG.info("{}", own.describe());

@@ -7,14 +7,20 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
+import shoal.codec.gguf.SplitSet;
+import shoal.codec.member.Charter;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
@@ -59,6 +65,7 @@ import shoal.verticles.wake.WakeVerticle;
  * @param stages null where nothing is computed: for every role but a node, and for a member that was not invited to compute
  * @param book null in a cluster without invitations
  * @param tracker null unless this is a rendezvous with tracker.enabled
+ * @param preset of a coordinator's model
  * @param lender the bus of another role in this process that fetches for this one, into its own store; null to fetch here
  */
 record RoleVerticles(
@@ -73,7 +80,8 @@ record RoleVerticles(
         SavedTable table,
         @Nullable OwnTracker tracker,
         @Nullable CommandBus lender,
-        Tracer tracer) {
+        Tracer tracer,
+        ModelPreset preset) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
     private static final int MIN_KEY_LENGTH = 16;
 
@@ -125,7 +133,7 @@ record RoleVerticles(
             all.add(new GuardVerticle(quic, bus, profile, role));
         }
         if (role == Role.COORDINATOR) {
-            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile).tracedBy(tracer)));
+            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile, withOwnTemplate()).tracedBy(tracer)));
         }
         return all;
     }
@@ -164,10 +172,37 @@ record RoleVerticles(
             return null;
         }
         if (role == Role.COORDINATOR) {
-            return new ApiVerticle(quic, bus, profile, apiKey()).tracedBy(tracer);
+            return new ApiVerticle(quic, bus, profile, apiKey())
+                    .expecting(this::presets)
+                    .tracedBy(tracer);
         }
         boolean asks = book != null && !book.isOwner() && book.right().includes(Right.ASK);
-        return asks ? ApiVerticle.gateway(quic, bus, profile, apiKey()).tracedBy(tracer) : null;
+        return asks
+                ? ApiVerticle.gateway(quic, bus, profile, apiKey())
+                        .expecting(this::presets)
+                        .tracedBy(tracer)
+                : null;
+    }
+
+    private ModelPreset withOwnTemplate() throws IOException {
+        String file = profile.coordinator().chatTemplate();
+        return file == null ? preset : preset.withChatTemplate(TemplateFile.read(Path.of(file)));
+    }
+
+    /** The roster's models, by the names that their coordinators tell. A private swarm's roster has less than a coordinator's own preset. */
+    private Map<String, ModelPreset> presets() {
+        var all = new LinkedHashMap<String, ModelPreset>();
+        if (book != null) {
+            Charter charter = book.roster().charter();
+            for (String model : charter.models()) {
+                boolean isOwn = role == Role.COORDINATOR
+                        && model.equals(profile.coordinator().model());
+                all.put(
+                        Objects.requireNonNullElse(SplitSet.joinedName(model), model),
+                        isOwn ? preset : charter.presetOf(model));
+            }
+        }
+        return all;
     }
 
     private CommandVerticle.Machine machine() {

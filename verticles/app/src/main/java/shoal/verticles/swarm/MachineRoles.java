@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Roster;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -66,7 +67,8 @@ final class MachineRoles implements AutoCloseable {
         return start(Role.NODE, NODE_STORE, settings.nodePort(book.machine()), keys, listener);
     }
 
-    void startCoordinator(String model, Consumer<ProfileReader> keys) throws IOException, InterruptedException {
+    void startCoordinator(String model, ModelPreset preset, Consumer<ProfileReader> keys)
+            throws IOException, InterruptedException {
         boolean servesUser = book.isOwner() && coordinators.isEmpty();
         Consumer<ProfileReader> own = reader -> {
             reader.option("MODEL", "coordinator.model", model).set("torrent.links=");
@@ -74,9 +76,9 @@ final class MachineRoles implements AutoCloseable {
                 reader.set("api.host=127.0.0.1").set("api.port=0"); // Requests are forwarded to it.
             }
         };
-        coordinators.put(
-                model,
-                start(Role.COORDINATOR, coordinatorStore(coordinators.size()), 0, own.andThen(keys), this::follow));
+        String name = coordinatorStore(coordinators.size());
+        swarm.serveWith(name, preset);
+        coordinators.put(model, start(Role.COORDINATOR, name, 0, own.andThen(keys), this::follow));
     }
 
     private void follow(CommandBus coordinator) {

@@ -2,6 +2,7 @@ package shoal.verticles.swarm;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -10,6 +11,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -24,6 +26,7 @@ public final class MemberMachine implements AutoCloseable {
     private final Departure departure = new Departure();
     private volatile @Nullable RoleProcess nodeProcess;
     private long standsByBytes;
+    private Map<String, ModelPreset> standsByPresets = Map.of();
 
     public MemberMachine(MachineSettings settings, SwarmBook book) {
         this.settings = settings;
@@ -99,14 +102,18 @@ public final class MemberMachine implements AutoCloseable {
     /** Starts and ends the coordinators. The size tells a model from another one of the same name. */
     private void standBy(Charter charter) throws IOException, InterruptedException {
         List<String> models = book.right() == Right.COORDINATE ? charter.models() : List.of();
-        if (List.copyOf(roles.coordinators().keySet()).equals(models) && standsByBytes == charter.modelBytes()) {
+        if (List.copyOf(roles.coordinators().keySet()).equals(models)
+                && standsByBytes == charter.modelBytes()
+                && standsByPresets.equals(charter.presets())) {
             return;
         }
         standsByBytes = charter.modelBytes();
+        standsByPresets = charter.presets();
         roles.stopCoordinators();
         for (String model : models) {
             roles.startCoordinator(
                     model,
+                    charter.presetOf(model),
                     reader -> reader.set("coordinator.standby=true")
                             .option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine()))));
         }

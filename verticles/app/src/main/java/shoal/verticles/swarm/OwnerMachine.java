@@ -21,6 +21,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.member.Roster;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -67,6 +68,7 @@ public final class OwnerMachine implements AutoCloseable {
     /**
      * @param seeds the folder with the files of the charter's models
      * @param projectors the name of a model's projector in it, by the model's name
+     * @param presets by the models' names; the charter of a private swarm has only part of them
      * @param coming the charter's models that are not in that folder yet
      * @param arrived is called with each of these and its file once that is whole
      * @param mapsPort whether to ask the router for a port
@@ -74,6 +76,7 @@ public final class OwnerMachine implements AutoCloseable {
     public void start(
             Path seeds,
             Map<String, String> projectors,
+            Map<String, ModelPreset> presets,
             List<ArrivingFile> coming,
             BiConsumer<ArrivingFile, Path> arrived,
             boolean mapsPort)
@@ -95,7 +98,7 @@ public final class OwnerMachine implements AutoCloseable {
         Roster roster = book.roster();
         List<String> ownIds = ownIds(roster.charter().models().size());
         for (String model : roster.charter().models()) {
-            roles.startCoordinator(model, reader -> {
+            roles.startCoordinator(model, presets.getOrDefault(model, ModelPreset.NONE), reader -> {
                 reader.option("--mmproj", "coordinator.mmproj", projectors.getOrDefault(model, ProjectorNames.NONE));
                 reader.option("--tracker", "torrent.trackers", trackersOfPage());
                 reader.option(

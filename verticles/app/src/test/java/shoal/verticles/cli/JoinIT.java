@@ -4,11 +4,16 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -65,10 +70,52 @@ final class JoinIT {
                 .toList();
     }
 
+    /** Name, system prompt, chat template and parameters together make this answer. */
+    private static void assertPresetApplies(Program.Running machine) throws Exception {
+        String chat = "{\"model\":\"teller:1m\",\"messages\":[{\"role\":\"user\",\"content\":\" a time\"}]}";
+        JsonNode answer = ask(machine, "/chat/completions", chat);
+        JsonNode plain = ask(
+                machine,
+                "/completions",
+                "{\"model\":\"teller-1m.gguf\",\"prompt\":\"Once upon a time\",\"temperature\":0,\"max_tokens\":6}");
+        assertEquals("teller:1m", answer.path("model").asString(""), answer::toString);
+        assertEquals(
+                plain.at("/choices/0/text").asString().strip(),
+                answer.at("/choices/0/message/content").asString().strip());
+        assertEquals(plain.at("/usage/total_tokens"), answer.at("/usage/total_tokens"));
+    }
+
+    private static JsonNode ask(Program.Running machine, String path, String body) throws Exception {
+        try (var http = HttpClient.newHttpClient()) {
+            return Streams.JSON.readTree(http.send(
+                            HttpRequest.newBuilder(URI.create(api(machine) + path))
+                                    .header("Content-Type", "application/json")
+                                    .POST(HttpRequest.BodyPublishers.ofString(body))
+                                    .build(),
+                            HttpResponse.BodyHandlers.ofString())
+                    .body());
+        }
+    }
+
     @Test
     void answersSurviveARemovalAndTheOwnersDeath() throws Exception {
+        OllamaFolder.add(
+                directory.resolve("ollama"),
+                "teller/1m",
+                Map.of("system", "Once upon", "params", "{\"temperature\":0,\"num_predict\":6}"));
+        program.environment("OLLAMA_MODELS", directory.resolve("ollama").toString());
+        Path template = Files.writeString(
+                directory.resolve("chat.jinja"), "{{ bos_token }}{% for m in messages %}{{ m.content }}{% endfor %}");
         var kitchen = start(
-                "kitchen", "up", Program.MODEL.toString(), "--set", "coordinator.nodes=2", "--log-level", "debug");
+                "kitchen",
+                "up",
+                "teller:1m",
+                "--chat-template",
+                template.toString(),
+                "--set",
+                "coordinator.nodes=2",
+                "--log-level",
+                "debug");
         String code = code(kitchen.awaitLine("others join with:  shoal join sh1-"));
         kitchen.awaitLine("Its holder may come to see all text, by standing by or coordinating");
         var attic = start("attic", "join", code, "--log-level", "debug");
@@ -80,6 +127,7 @@ final class JoinIT {
             List<String> expected = atKitchen.begin(2).texts();
             atAttic.awaitSwarm(swarm -> names(swarm, "serving").equals(List.of("attic", "kitchen")));
             assertEquals(expected, atAttic.begin(2).texts());
+            assertPresetApplies(attic);
             String status = program.run("attic", "status").out();
             assertTrue(
                     status.matches(
@@ -107,6 +155,7 @@ final class JoinIT {
                 cellar.awaitLine("the whole model is here");
                 kitchen.kill();
                 assertEquals(expected, atCellar.begin(2).texts());
+                assertPresetApplies(cellar);
             }
         }
 

@@ -2,8 +2,10 @@ package shoal.verticles.hub;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -70,10 +72,21 @@ public final class ModelLibraries {
                         .orElse(null);
     }
 
+    /** Ollama's manifest of this name, or null. One that can be run comes first. */
+    @Nullable OllamaManifest manifest(String name) {
+        return manifests()
+                .filter(manifest -> manifest.name().equalsIgnoreCase(OllamaLibrary.shortName(name)))
+                .min(Comparator.comparing(manifest -> manifest.model() == null))
+                .orElse(null);
+    }
+
+    /** Models in Ollama's cloud, unfinished pulls and those with an adapter are left out. */
     private List<LibraryModel> ofOllama() {
-        return folders.ollama().stream()
-                .flatMap(root -> new OllamaLibrary(root).models().stream())
-                .toList();
+        return manifests().map(OllamaManifest::model).filter(Objects::nonNull).toList();
+    }
+
+    private Stream<OllamaManifest> manifests() {
+        return folders.ollama().stream().flatMap(root -> new OllamaLibrary(root).manifests().stream());
     }
 
     private static List<LibraryModel> ofHubCache(Path cache, String program) {

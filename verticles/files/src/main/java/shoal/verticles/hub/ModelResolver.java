@@ -19,6 +19,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Home;
 import shoal.verticles.web.Retries;
 
@@ -73,6 +74,20 @@ public final class ModelResolver {
             refuseLfsPointer(file.resolveSibling(part));
         }
         return file;
+    }
+
+    /** What Ollama's manifest adds to the file that {@link #resolve} gives for a name. The listener is told what cannot be used. */
+    public ModelPreset preset(String name) throws IOException {
+        LibraryModel listed = existing(name) == null ? listed(name) : null;
+        OllamaManifest manifest = listed != null && listed.program().equals(OllamaLibrary.PROGRAM)
+                ? settings.libraries().manifest(name.strip())
+                : null;
+        return manifest == null ? ModelPreset.NONE : manifest.preset(listener::note);
+    }
+
+    /** Whether a name means a file or folder of this machine by its path, perhaps with a type. */
+    public static boolean isPath(String name) throws IOException {
+        return existing(name) != null || !name.contains("://") && isTaggedFolder(name);
     }
 
     /**
@@ -167,6 +182,10 @@ public final class ModelResolver {
             tag = name.substring(colon + 1);
         }
         if (local == null) {
+            if (!name.startsWith("hf.co/")
+                    && settings.libraries().manifest(name.strip()) instanceof OllamaManifest ofOllama) {
+                ofOllama.requireRunnable();
+            }
             HubAddress address = HubAddress.parse(name, settings.endpoint());
             if (address == null) {
                 throw new IOException(

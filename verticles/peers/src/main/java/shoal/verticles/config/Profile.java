@@ -275,6 +275,7 @@ public record Profile(
             boolean spares,
             boolean standby,
             int warmUpSeconds,
+            @Nullable String chatTemplate,
             @Nullable String mmproj,
             int pictureTokens,
             List<String> privateNodes,
@@ -310,26 +311,31 @@ public record Profile(
             String host,
             int port,
             @Nullable String keyFile,
-            List<String> hosts, List<String> origins,
+            List<String> hosts,
+            List<String> origins,
             List<String> pictureOrigins) {
         public boolean isLoopback() {
             return address("api.host", host).isLoopbackAddress();
         }
 
         /** In lower case, without the scheme and port of a copied address. @throws ProfileException for an entry that is no host */
-public Set<String> allowedHosts() {
-    return hosts.stream().map(Api::hostName).collect(Collectors.toSet());
-}
+        public Set<String> allowedHosts() {
+            return hosts.stream().map(Api::hostName).collect(Collectors.toSet());
+        }
 
-private static String hostName(String entry) {
-    String name = entry.strip().toLowerCase(Locale.ROOT).replaceFirst("^[a-z]+://", "").replaceFirst("\\.?(:\\d+)?(/.*)?$", "");
-    if (!name.matches("\\*|(\\*\\.)?[\\w-][\\w.-]*|\\[[0-9a-f:.]+]")) {
-        throw new ProfileException("api.hosts has '" + entry + "', which is no host name. Write it like llm.example.org, *.example.org, or * for all.");
-    }
-    return name;
-}
+        private static String hostName(String entry) {
+            String name = entry.strip()
+                    .toLowerCase(Locale.ROOT)
+                    .replaceFirst("^[a-z]+://", "")
+                    .replaceFirst("\\.?(:\\d+)?(/.*)?$", "");
+            if (!name.matches("\\*|(\\*\\.)?[\\w-][\\w.-]*|\\[[0-9a-f:.]+]")) {
+                throw new ProfileException("api.hosts has '" + entry
+                        + "', which is no host name. Write it like llm.example.org, *.example.org, or * for all.");
+            }
+            return name;
+        }
 
-/** @throws ProfileException for an entry that is no origin */
+        /** @throws ProfileException for an entry that is no origin */
         public Set<String> allowedOrigins() {
             return origins("api.origins", origins);
         }

@@ -40,7 +40,9 @@ public final class ProfileReader {
             "lookIn",
             "store",
             "keyFile",
-            "api");
+            "api",
+            "chatTemplate",
+            "coordinator");
 
     private final Home home;
     private final DefaultStore defaultStore;

@@ -3,15 +3,20 @@ package shoal.verticles.coordinator;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -32,7 +37,9 @@ public final class CoordinatorVerticle extends VerticleBase {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
+    private final ModelPreset preset;
     private final Journal journal = new Journal();
+    private final Set<NodeId> outdated = new HashSet<>();
 
     private Tracer tracer = Tracer.OFF;
     private UpkeepDriver upkeep;
@@ -47,7 +54,8 @@ public final class CoordinatorVerticle extends VerticleBase {
     private boolean inherits;
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
-    public CoordinatorVerticle(Peers endpoint, CommandBus bus, Profile profile) {
+    public CoordinatorVerticle(Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
+        this.preset = preset;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -62,7 +70,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         var commands = new Commands(bus, endpoint.nodeId());
-        upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, commands);
+        upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, preset, commands);
         upkeep.generations().traceWith(tracer);
         status = new SwarmStatus(
                 bus,
@@ -76,7 +84,8 @@ public final class CoordinatorVerticle extends VerticleBase {
         desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
         var pictures = new Pictures(vertx, endpoint, profile, projectors, upkeep::pipeline);
-        requests = new Requests(vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk, pictures);
+        requests = new Requests(
+                vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk, pictures, preset);
         requests.start();
         new EmbeddingRequests(vertx, upkeep.generations(), this::serving).start(bus);
         bus.answerLocally(
@@ -225,6 +234,12 @@ public final class CoordinatorVerticle extends VerticleBase {
                     } else if (!profile.coordinator().trusts(stream.peer().id())) {
                         desk.keepOut(stream, here.term());
                     } else {
+                        if (preset.changesAnswers()
+                                && !stream.peer().has(Feature.PRESETS)
+                                && outdated.add(stream.peer().id())) {
+                            LOG.warn(
+                                    "the standby runs an older Shoal, which would answer without this model's system prompt, parameters and chat template. Update Shoal there.");
+                        }
                         desk.follow(stream, here.term());
                     }
                 }

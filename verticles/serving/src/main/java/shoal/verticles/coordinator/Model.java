@@ -34,6 +34,7 @@ import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
@@ -71,7 +72,7 @@ record Model(
     }
 
     /** @throws CommandException if it is no vocabulary file */
-    static Model read(Path file) throws IOException {
+    static Model read(Path file, ModelPreset preset) throws IOException {
         try (ModelFile vocabulary = ModelFile.open(file)) {
             Tokenizer tokenizer = Tokenizers.of(vocabulary.header());
             return new Model(
@@ -80,9 +81,9 @@ record Model(
                     Architectures.layout(vocabulary.header()),
                     NodeNeeds.of(vocabulary.header()),
                     tokenizer,
-                    chat(vocabulary.header(), tokenizer),
+                    chat(vocabulary.header(), tokenizer, preset),
                     Embedder.of(vocabulary.header(), tokenizer),
-                    RecommendedSampling.of(vocabulary.header()),
+                    preset.sampling().over(RecommendedSampling.of(vocabulary.header())),
                     PictureInput.of(vocabulary.header()),
                     LayerWeights.kind(vocabulary.header()),
                     vocabulary.sizeBytes(),
@@ -99,7 +100,8 @@ record Model(
      * @param file sparse or whole; its header is here
      * @throws CommandException if it is no model, or can't be cut
      */
-    static Model cut(Path file, String name, Hash256 piecesRoot, InfoHash infoHash, int stages) throws IOException {
+    static Model cut(Path file, String name, Hash256 piecesRoot, InfoHash infoHash, int stages, ModelPreset preset)
+            throws IOException {
         try (ModelFile whole = ModelFile.openSparse(file, Presence.ALL)) {
             Gguf header = whole.header();
             ModelConfig config = Architectures.config(header);
@@ -113,9 +115,9 @@ record Model(
                     Architectures.layout(header),
                     NodeNeeds.of(header),
                     tokenizer,
-                    chat(header, tokenizer),
+                    chat(header, tokenizer, preset),
                     Embedder.of(header, tokenizer),
-                    RecommendedSampling.of(header),
+                    preset.sampling().over(RecommendedSampling.of(header)),
                     PictureInput.of(header),
                     LayerWeights.kind(header),
                     0,
@@ -125,7 +127,10 @@ record Model(
         }
     }
 
-    private static @Nullable ChatFormat chat(Gguf header, Tokenizer tokenizer) {
+    private static @Nullable ChatFormat chat(Gguf header, Tokenizer tokenizer, ModelPreset preset) {
+        if (!preset.chatTemplate().isEmpty()) {
+            return new ChatFormat(ChatTemplate.of(header, preset.chatTemplate()), tokenizer);
+        }
         try {
             return new ChatFormat(ChatTemplate.of(header), tokenizer);
         } catch (MalformedException | TemplateException none) {
@@ -286,8 +291,9 @@ record Model(
     /** @param marks those that stand for pictures in the messages */
     List<Integer> encode(Local.Prompt.Chat prompt, @Nullable PictureMarks marks) {
         if (chat == null) {
-            throw new CommandException("the model " + name()
-                    + " has no chat template that can be read; ask for a completion of a text instead");
+            throw new CommandException(
+                    "the model " + name()
+                            + " has no chat template that can be read; ask for a completion of a text instead, or start it with --chat-template FILE");
         }
         try {
             return chat.prompt(prompt.messages(), prompt.tools(), prompt.toolChoice(), prompt.variables(), marks);

@@ -16,6 +16,7 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -34,13 +35,15 @@ final class ModelFinder {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
+    private final ModelPreset preset;
 
     /** The name or hash of the model at a bootstrap; null for the only one there. */
     private @Nullable String wanted;
 
     private @Nullable String linkForNodes;
 
-    ModelFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
+    ModelFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
+        this.preset = preset;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -157,8 +160,9 @@ final class ModelFinder {
                                 file.name(),
                                 fetched.piecesRoot(),
                                 new InfoHash(file.infoHash()),
-                                stages)
-                        : Model.read(fetched.path())));
+                                stages,
+                                preset)
+                        : Model.read(fetched.path(), preset)));
     }
 
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */

@@ -23,6 +23,7 @@ import shoal.codec.command.Result;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
@@ -55,6 +56,7 @@ final class Requests {
     private final Journal journal;
     private final JournalDesk desk;
     private final Pictures pictures;
+    private final PresetRequests preset;
     private final Map<String, Told> awaitingPictures = new HashMap<>();
     private final Map<String, Long> byId = new HashMap<>();
     private final Map<String, Told> journalled = new HashMap<>();
@@ -72,7 +74,9 @@ final class Requests {
             Supplier<Serving> serving,
             Journal journal,
             JournalDesk desk,
-            Pictures pictures) {
+            Pictures pictures,
+            ModelPreset preset) {
+        this.preset = new PresetRequests(preset);
         this.pictures = pictures;
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -87,15 +91,16 @@ final class Requests {
         bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         endpoint.onStream(StreamKind.GENERATE, this::serve);
         bus.answerLocally(Addresses.GENERATE, this::generate);
-        bus.answerLocally(Addresses.START_GENERATION, this::startGeneration);
+        bus.answerLocally(Addresses.START_GENERATION, request -> startGeneration(preset.complete(request)));
         bus.answerLocally(Addresses.TOKENIZE, wish -> {
             Model model = serving.get().model();
-            if (PictureChat.hasPictures(wish.prompt())) {
-                return pictures.read(model, wish.prompt())
+            Local.Prompt prompt = preset.complete(wish.prompt());
+            if (PictureChat.hasPictures(prompt)) {
+                return pictures.read(model, prompt)
                         .map(chat -> model.tokenized(chat.prompt().tokens()));
             }
             return vertx.executeBlocking(
-                    () -> model.tokenized(model.encode(wish.prompt(), wish.addSpecial(), wish.parseSpecial())));
+                    () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
         });
         bus.listen(Addresses.CANCEL_GENERATION, cancelled -> {
             Told waiting = awaitingPictures.get(cancelled.id());
@@ -237,7 +242,7 @@ final class Requests {
                     int tokens = Math.min(
                             context - prompt.size(),
                             request.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : request.maxTokens());
-                    var accepted = new Local.GenerationAccepted(model.name(), model.tokenized(prompt));
+                    var accepted = new Local.GenerationAccepted(preset.nameOf(model), model.tokenized(prompt));
                     if (chat != null && !chat.prompt().spans().isEmpty()) {
                         // The journal has no pictures, so a successor could not go on with this answer.
                         var told = new Told(request, prepared.decoder(), now, clock, false);
@@ -333,8 +338,8 @@ final class Requests {
     /** Resumes an answer that another coordinator began, after repeating the tokens that it has. */
     void goOn(Journal.Answer answer, Serving now) {
         Frame.JournalBegun begun = answer.begun();
-        var accepted =
-                new Local.GenerationAccepted(now.model().name(), now.model().tokenized(begun.prompt()));
+        var accepted = new Local.GenerationAccepted(
+                preset.nameOf(now.model()), now.model().tokenized(begun.prompt()));
         bus.ask(Addresses.GENERATION_INHERITED, new Local.GenerationInherited(begun.id(), begun.form(), accepted))
                 .onSuccess(_ -> goOnTold(answer, now))
                 .onFailure(failure -> {

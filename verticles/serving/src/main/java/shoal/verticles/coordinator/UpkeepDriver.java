@@ -37,6 +37,7 @@ import shoal.codec.pipeline.Way;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -78,7 +79,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     /** Why the model is not found yet. */
     private @Nullable String trouble;
 
-    UpkeepDriver(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, Commands commands) {
+    UpkeepDriver(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, Commands commands) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.endpoint = endpoint;
@@ -97,7 +98,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut, this::failed);
         placing = new Placing(vertx, endpoint, commands, profile);
         expertOrders = new ExpertOrders(commands, profile);
-        finder = new ModelFinder(vertx, endpoint, bus, profile);
+        finder = new ModelFinder(vertx, endpoint, bus, profile, preset);
         watch = new Watch(vertx, endpoint, upkeep::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
         audits = new Audits(vertx, endpoint, bus, profile, generations, members, this);

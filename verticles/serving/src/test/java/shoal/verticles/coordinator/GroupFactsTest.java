@@ -23,6 +23,7 @@ import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.ProfileReader;
 
 class GroupFactsTest {
@@ -40,7 +41,7 @@ class GroupFactsTest {
         Path file = Path.of(
                 System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
         Hash256 root = Hash256.sha256(new byte[0]);
-        model = Model.cut(file, "stories.gguf", root, new InfoHash(root), 1);
+        model = Model.cut(file, "stories.gguf", root, new InfoHash(root), 1, ModelPreset.NONE);
     }
 
     private static Contact contact(int number, String host) {

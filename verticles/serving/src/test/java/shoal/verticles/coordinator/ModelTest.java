@@ -21,6 +21,7 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.SplitPlan;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.metainfo.InfoHash;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
@@ -39,7 +40,7 @@ class ModelTest {
                         GgufWriter.write(keys, stories.tensors()).gguf(), hash, "stories", 1, 1)
                 .vocabulary(List.of(new SplitPlan.ShardFile("shard-0.gguf", hash, new InfoHash(hash), 1)));
 
-        Model model = Model.read(Files.write(folder.resolve("vocabulary.gguf"), vocabulary));
+        Model model = Model.read(Files.write(folder.resolve("vocabulary.gguf"), vocabulary), ModelPreset.NONE);
 
         assertEquals(
                 Map.of(SamplingValues.Setting.TEMP, 0.6f), model.recommended().values());

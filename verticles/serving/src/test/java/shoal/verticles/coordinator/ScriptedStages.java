@@ -36,6 +36,7 @@ import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 import shoal.verticles.config.Profile;
@@ -70,7 +71,7 @@ final class ScriptedStages implements Served.Wires, AutoCloseable {
         try (InputStream in = ScriptedStages.class.getResourceAsStream("/models/stories-q8_0.gguf")) {
             Files.copy(in, file);
         }
-        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 2);
+        model = Model.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 2, ModelPreset.NONE);
     }
 
     static Contact node(int number) {

@@ -1,12 +1,12 @@
 package shoal.verticles.api.http;
 
-import java.util.Locale;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -22,10 +22,11 @@ public final class Access {
     private static final Pattern LOOPBACK = Pattern.compile("(?i)(.*\\.)?localhost|127(\\.\\d+){1,3}|\\[?::1]?");
 
     /** How a container reaches its host's loopback, under Docker and Podman. Nobody can register a name in {@code .internal}. */
-private static final Set<String> CONTAINER_HOSTS = Set.of("host.docker.internal", "gateway.docker.internal", "host.containers.internal");
+    private static final Set<String> CONTAINER_HOSTS =
+            Set.of("host.docker.internal", "gateway.docker.internal", "host.containers.internal");
 
-private final boolean loopback;
-private final Set<String> hosts;
+    private final boolean loopback;
+    private final Set<String> hosts;
     private final Set<String> origins;
     private final byte @Nullable [] key;
 
@@ -33,25 +34,29 @@ private final Set<String> hosts;
     public Access(Profile.Api settings, @Nullable String key) {
         loopback = settings.isLoopback();
         hosts = settings.allowedHosts();
-origins = settings.allowedOrigins();
+        origins = settings.allowedOrigins();
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);
     }
 
     /** Any web page can point its own host name at loopback (DNS rebinding), but it cannot choose the Host header. */
     public void checkHost(RoutingContext request) {
         var authority = request.request().authority();
-        if (loopback
-                && (authority == null || !isOwn(authority.host()))) {
+        if (loopback && (authority == null || !isOwn(authority.host()))) {
             throw ApiException.of(
                     403,
                     "host_not_allowed",
-                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts"); } request.next(); }
+                    "this server answers to localhost, not to " + authority + "; add that name to api.hosts");
+        }
+        request.next();
+    }
 
-private boolean isOwn(String sent) {
-    String host = sent.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
-    return LOOPBACK.matcher(host).matches() || CONTAINER_HOSTS.contains(host)
-        || hosts.stream().anyMatch(own -> own.startsWith("*") ? host.endsWith(own.substring(1)) : host.equals(own));
-}
+    private boolean isOwn(String sent) {
+        String host = sent.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
+        return LOOPBACK.matcher(host).matches()
+                || CONTAINER_HOSTS.contains(host)
+                || hosts.stream()
+                        .anyMatch(own -> own.startsWith("*") ? host.endsWith(own.substring(1)) : host.equals(own));
+    }
 
     /** Answers CORS preflights, which never carry the key. */
     public void checkOrigin(RoutingContext request) {

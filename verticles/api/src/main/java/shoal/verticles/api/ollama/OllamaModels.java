@@ -1,13 +1,16 @@
 package shoal.verticles.api.ollama;
 
+import java.math.BigDecimal;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.stream.Stream;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Describes models as Ollama does. */
 final class OllamaModels {
@@ -37,8 +40,17 @@ final class OllamaModels {
         String family = facts.architecture();
         ObjectNode json = entry(card)
                 .put("modelfile", "")
-                .put("parameters", "num_ctx " + facts.contextLength())
+                .put("parameters", parameters(card))
                 .put("template", facts.chatTemplate());
+        if (!card.preset().system().isEmpty()) {
+            json.put("system", card.preset().system());
+        }
+        card.preset()
+                .messages()
+                .forEach(message -> json.withArrayProperty("messages")
+                        .addObject()
+                        .put("role", message.role())
+                        .put("content", message.content()));
         json.putObject("model_info")
                 .put("general.architecture", family)
                 .put("general.basename", card.name())
@@ -46,6 +58,17 @@ final class OllamaModels {
                 .put(family + ".block_count", facts.layers())
                 .put(family + ".embedding_length", facts.hidden());
         return json;
+    }
+
+    /** One a line, as in a Modelfile. */
+    private static String parameters(ModelCard card) {
+        var lines = new StringJoiner("\n").add("num_ctx " + card.facts().contextLength());
+        card.preset()
+                .parameters()
+                .forEach((name, value) -> lines.add(name + " "
+                        + BigDecimal.valueOf(value).stripTrailingZeros().toPlainString()));
+        card.preset().stop().forEach(text -> lines.add("stop " + StringNode.valueOf(text)));
+        return lines.toString();
     }
 
     private static ObjectNode listing(Stream<ObjectNode> entries) {

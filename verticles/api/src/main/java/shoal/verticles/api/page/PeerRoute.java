@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import shoal.codec.base.MalformedException;
@@ -73,12 +74,13 @@ public final class PeerRoute {
                 .toList();
     }
 
-    public void mount(Router router) {
-        router.get("/v1/shoal/peer").handler(this::answer);
+    /** @param fileOf gives the file of a model that is listed under another name */
+    public void mount(Router router, UnaryOperator<String> fileOf) {
+        router.get("/v1/shoal/peer").handler(request -> answer(request, fileOf));
     }
 
-    private void answer(RoutingContext request) {
-        String model = request.request().getParam("model", "");
+    private void answer(RoutingContext request, UnaryOperator<String> fileOf) {
+        String model = fileOf.apply(request.request().getParam("model", ""));
         if (model.isEmpty()) {
             throw ApiException.wrong("model", "name a model of /v1/models: /v1/shoal/peer?model=ID");
         }

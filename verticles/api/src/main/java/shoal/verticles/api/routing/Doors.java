@@ -72,6 +72,7 @@ public final class Doors {
     private List<Contact> listed = List.of();
     private long takeOverUntilNanos = System.nanoTime();
     private long knownSince;
+    private boolean oneSearches;
     private @Nullable Future<List<Served>> looking;
 
     /** A model that another coordinator serves. */
@@ -108,6 +109,11 @@ public final class Doors {
         return known;
     }
 
+    /** Whether a coordinator had not found its model yet, when they were last asked. */
+    boolean oneSearches() {
+        return oneSearches;
+    }
+
     /** Whether a coordinator has fallen silent just now, so that a standby may be taking its model over. */
     boolean expectsTakeOver() {
         return System.nanoTime() - takeOverUntilNanos < 0;
@@ -119,7 +125,7 @@ public final class Doors {
                 && System.nanoTime() - sinceNanos < TAKE_OVER.toNanos()
                 && known.stream()
                         .noneMatch(each ->
-                                each.card().name().equals(model) && each.card().accepting());
+                                each.card().file().equals(model) && each.card().accepting());
     }
 
     /** Completes when it is worth asking again. */
@@ -130,7 +136,7 @@ public final class Doors {
     /** Where requests for a model are taken, or null. */
     Future<@Nullable Contact> find(String model) {
         return models().map(all -> all.stream()
-                .filter(each -> each.card().accepting() && each.card().name().equals(model))
+                .filter(each -> each.card().accepting() && each.card().file().equals(model))
                 .map(Served::coordinator)
                 .findFirst()
                 .orElse(null));
@@ -156,6 +162,9 @@ public final class Doors {
             return Future.join(asking).transform(_ -> {
                 var all = new ArrayList<Served>();
                 asking.stream().filter(Future::succeeded).forEach(answer -> all.addAll(answer.result()));
+                oneSearches = asking.stream()
+                        .anyMatch(
+                                answer -> answer.succeeded() && answer.result().isEmpty());
                 return Future.succeededFuture(List.copyOf(all));
             });
         });
@@ -199,7 +208,7 @@ public final class Doors {
 
     private static List<Served> others(List<Served> all, String model, Contact coordinator) {
         return all.stream()
-                .filter(each -> each.card().name().equals(model)
+                .filter(each -> each.card().file().equals(model)
                         && !each.coordinator().id().equals(coordinator.id()))
                 .toList();
     }
@@ -208,7 +217,7 @@ public final class Doors {
     private void watch(HandedOn request, Contact coordinator) {
         known.stream()
                 .filter(each -> each.coordinator().id().equals(coordinator.id()))
-                .map(each -> each.card().name())
+                .map(each -> each.card().file())
                 .filter(model -> !others(known, model, coordinator).isEmpty())
                 .findFirst()
                 .ifPresent(model -> vertx.setPeriodic(WATCH_INTERVAL.toMillis(), timer -> {
@@ -244,7 +253,7 @@ public final class Doors {
             served.stream()
                     .sorted(READY_FIRST)
                     .forEach(each -> byModel.computeIfAbsent(
-                            each.card().name(),
+                            each.card().file(),
                             _ -> get(each.coordinator(), path, PAGE_TIMEOUT)
                                     .map(body -> JSON.readTree(body.getBytes()))));
             return Future.join(List.copyOf(byModel.values()))
@@ -306,18 +315,21 @@ public final class Doors {
     /**
      * Hands a request on, and the answer back.
      *
+     * @param body in place of the request's own; null for that
      * @param wanted which status is taken; for any other the client is told nothing yet
      * @return whether it was; fails if the coordinator is gone before it has answered
      */
-    Future<Boolean> handOn(RoutingContext request, Contact coordinator, String user, IntPredicate wanted) {
+    Future<Boolean> handOn(
+            RoutingContext request, @Nullable Buffer body, Contact coordinator, String user, IntPredicate wanted) {
         Promise<Boolean> taken = Promise.promise();
-        Buffer body = request.body() == null ? null : request.body().buffer();
+        Buffer sent =
+                body != null || request.body() == null ? body : request.body().buffer();
         var ask = new Frame.DoorAsk(
                 request.request().method().name(),
                 request.request().uri(),
                 bounded(request.request().getHeader("Last-Event-ID")),
                 user,
-                ByteBuffer.wrap(body == null ? new byte[0] : body.getBytes()));
+                ByteBuffer.wrap(sent == null ? new byte[0] : sent.getBytes()));
         open(coordinator)
                 .onFailure(failure -> {
                     knownSince = 0;

@@ -20,9 +20,9 @@ public record Gateway(CommandBus bus, Doors doors) {
                 .map(Doors.Served::card)
                 .min(Comparator.comparing((ModelCard card) -> !card.ready())
                         .thenComparing(card -> !card.facts().capabilities().contains("completion"))
-                        .thenComparing(ModelCard::name))
+                        .thenComparing(ModelCard::file))
                 .map(card -> new Local.SwarmState(
-                        card.name(),
+                        card.file(),
                         card.facts(),
                         card.ready(),
                         false,

@@ -3,6 +3,8 @@ package shoal.verticles.api.routing;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ModelName;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -11,14 +13,52 @@ import tools.jackson.databind.node.ObjectNode;
 /**
  * A model of the cluster. Another coordinator's card lacks the chat template; an older one's has only zeros and empty texts.
  *
+ * @param file the name by which coordinators know it, in every version
  * @param accepting whether requests are taken: it is ready, or they wait for a failover
  */
-public record ModelCard(String name, boolean ready, boolean accepting, Local.ModelFacts facts) {
+public record ModelCard(String file, boolean ready, boolean accepting, Local.ModelFacts facts, ModelPreset preset) {
+    private static final Local.ModelFacts UNKNOWN = new Local.ModelFacts("", 0, "", "", 0, 0, 0, "", List.of());
+
+    /** Of a model that the swarm was started with, and of which no coordinator has told yet. */
+    static ModelCard starting(String file) {
+        return new ModelCard(file, false, false, UNKNOWN, ModelPreset.NONE);
+    }
+
+    boolean isStarting() {
+        return facts.equals(UNKNOWN);
+    }
+
+    ModelCard with(ModelPreset given) {
+        return new ModelCard(file, ready, accepting, facts, given);
+    }
+
+    /** What it is listed under. */
+    public String name() {
+        return preset.names().isEmpty() ? file : preset.names().getFirst();
+    }
+
+    /** Gives a request the sampling parameters of the preset that the coordinator does not apply itself. */
+    public ObjectNode withDefaults(ObjectNode body) {
+        preset.otherSampling().forEach((field, value) -> {
+            if (!body.hasNonNull(field)) {
+                body.set(
+                        field,
+                        value == value.longValue() ? body.numberNode(value.longValue()) : body.numberNode(value));
+            }
+        });
+        return body;
+    }
+
     /** Null while the coordinator has not found its model. */
     static @Nullable ModelCard of(Local.SwarmState state) {
         return state.model() == null || state.facts() == null
                 ? null
-                : new ModelCard(state.model(), state.ready(), state.ready() || state.accepting(), state.facts());
+                : new ModelCard(
+                        state.model(),
+                        state.ready(),
+                        state.ready() || state.accepting(),
+                        state.facts(),
+                        ModelPreset.NONE);
     }
 
     /** Reads what {@link #toJson} wrote. */
@@ -42,13 +82,14 @@ public record ModelCard(String name, boolean ready, boolean accepting, Local.Mod
                                         .valueStream()
                                         .map(each -> each.asString(""))
                                         .toList()
-                                : List.of("completion")));
+                                : List.of("completion")),
+                ModelPreset.NONE);
     }
 
     /** The entry in {@code /v1/models}. Clients look for the context length under OpenRouter's or vLLM's name. */
     public ObjectNode toJson() {
         ObjectNode entry = Replies.object()
-                .put("id", name)
+                .put("id", name())
                 .put("object", "model")
                 .put("created", 0)
                 .put("owned_by", "shoal")
@@ -80,8 +121,24 @@ public record ModelCard(String name, boolean ready, boolean accepting, Local.Mod
         return facts.capabilities().contains("vision");
     }
 
-    /** Whether a name means this model, apart from letter case, the hub's owner, {@code :latest}, the file's ending and its type. */
+    /** Whether a name is one that the model was given as, with whatever secrets it had. */
+    boolean isCalled(String asked) {
+        String shown = ModelName.withoutSecrets(asked);
+        return preset.names().stream().anyMatch(name -> ModelName.areSame(name, shown));
+    }
+
+    /** Whether a name means this model's file, apart from letter case, the hub's owner, {@code :latest}, the file's ending and its type. */
     boolean resembles(String asked) {
+        return resembles(file, asked);
+    }
+
+    /** The same for the names that it was given as. A path may have any folders before it. */
+    boolean resemblesGiven(String asked) {
+        String end = ModelName.withoutFolders(ModelName.withoutSecrets(asked));
+        return !end.isEmpty() && preset.names().stream().anyMatch(name -> resembles(name, end));
+    }
+
+    private static boolean resembles(String name, String asked) {
         String own = plain(name);
         String wanted = plain(asked);
         return own.startsWith(wanted) && own.substring(wanted.length()).matches("([-._](i?q\\d\\w*|b?f16|f32|mxfp4))?");

@@ -2,21 +2,26 @@ package shoal.verticles.api.routing;
 
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodies;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
+import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Gives a request to a route of this coordinator, or forwards it to the one that serves the model it names. One event loop. */
@@ -26,6 +31,7 @@ public final class ModelRouter {
     private final ApiMetrics metrics;
     private final Doors doors;
     private final DoorServer inner;
+    private final Supplier<Map<String, ModelPreset>> presets;
 
     /** Answers a request for this coordinator's own model. A failure, thrown or returned, is sent to the client. */
     @FunctionalInterface
@@ -33,7 +39,15 @@ public final class ModelRouter {
         Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model);
     }
 
-    public ModelRouter(CommandBus bus, JsonBodies bodies, ApiMetrics metrics, Doors doors, DoorServer inner) {
+    /** @param presets of all models that the swarm was started with, by their files; empty in a cluster that has no roster */
+    public ModelRouter(
+            CommandBus bus,
+            JsonBodies bodies,
+            ApiMetrics metrics,
+            Doors doors,
+            DoorServer inner,
+            Supplier<Map<String, ModelPreset>> presets) {
+        this.presets = presets;
         this.bus = bus;
         this.bodies = bodies;
         this.metrics = metrics;
@@ -56,15 +70,15 @@ public final class ModelRouter {
     private Future<Boolean> dispatch(
             RoutingContext request, ObjectNode body, ModelCard model, Route route, long sinceNanos) {
         return swarm().compose(state -> {
-            boolean isOwn = model.name().equals(state.model());
+            boolean isOwn = model.file().equals(state.model());
             if (isOwn && state.accepting()) {
                 return route.answer(request, body, model).map(true);
             }
             Future<@Nullable Contact> elsewhere =
-                    isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.name());
+                    isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.file());
             return elsewhere.compose(there -> there != null
-                    ? forward(request, model.name(), there)
-                    : isWorthWaiting(request, isOwn ? model.name() : null, sinceNanos)
+                    ? addressed(body, model).compose(sent -> forward(request, sent, model.file(), there))
+                    : isWorthWaiting(request, isOwn ? model.file() : null, sinceNanos)
                             .compose(waits -> waits
                                     ? doors.pause().compose(_ -> dispatch(request, body, model, route, sinceNanos))
                                     : Future.failedFuture(ApiException.notReady(
@@ -93,13 +107,22 @@ public final class ModelRouter {
                 : Future.succeededFuture(false);
     }
 
+    /** An older coordinator knows its model by the file alone. Completes with null where the body will do as it came. */
+    private Future<@Nullable Buffer> addressed(ObjectNode body, ModelCard model) {
+        String asked = body.path("model").asString("");
+        return !model.resembles(asked) && (model.isCalled(asked) || model.resemblesGiven(asked))
+                ? bodies.onWorker(
+                        () -> Buffer.buffer(JsonMapper.shared().writeValueAsBytes(body.put("model", model.file()))))
+                : Future.succeededFuture(null);
+    }
+
     /** Until the first byte of the answer, a standby can get the request in place of a coordinator that is gone. */
-    private Future<Boolean> forward(RoutingContext request, String model, Contact there) {
-        return doors.handOn(request, there, user(request), _ -> true)
+    private Future<Boolean> forward(RoutingContext request, @Nullable Buffer body, String model, Contact there) {
+        return doors.handOn(request, body, there, user(request), _ -> true)
                 .recover(failure -> doors.successor(model, there)
                         .compose(next -> next == null || request.response().closed()
                                 ? Future.failedFuture(failure)
-                                : doors.handOn(request, next, user(request), _ -> true)))
+                                : doors.handOn(request, body, next, user(request), _ -> true)))
                 .onSuccess(_ -> metrics.answered(request.response().getStatusCode()))
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,
@@ -111,16 +134,25 @@ public final class ModelRouter {
     /** Forwards a request if only another coordinator has this model ready, and completes with whether that one took it. */
     public Future<Boolean> tryForward(RoutingContext request, String model) {
         return swarm().compose(state -> {
-                    String name = model.isEmpty() ? state.model() : model;
+                    String name = model.isEmpty() ? state.model() : fileOf(model);
                     if (name == null || isForwarded(request) || name.equals(state.model()) && state.accepting()) {
                         return Future.succeededFuture(false);
                     }
                     return doors.find(name)
                             .compose(there -> there == null
                                     ? Future.succeededFuture(false)
-                                    : doors.handOn(request, there, user(request), status -> status == 200));
+                                    : doors.handOn(request, null, there, user(request), status -> status == 200));
                 })
                 .otherwise(false);
+    }
+
+    /** The file of the model that is listed under a name. Any other name stays as it is. */
+    public String fileOf(String name) {
+        return presets.get().entrySet().stream()
+                .filter(each -> each.getValue().names().contains(name))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(name);
     }
 
     /** Asks the other coordinators in turn, and completes with whether one of them answered the request. */
@@ -134,7 +166,7 @@ public final class ModelRouter {
                     .toList()) {
                 found = found.compose(done -> done
                         ? Future.succeededFuture(true)
-                        : doors.handOn(request, next, user(request), status -> status != 404 && status != 503)
+                        : doors.handOn(request, null, next, user(request), status -> status != 404 && status != 503)
                                 .otherwise(false));
             }
             return found;
@@ -151,22 +183,52 @@ public final class ModelRouter {
             if (name.isEmpty() || name.equals("default") || name.equals(state.model())) {
                 return Future.succeededFuture(own(state));
             }
-            return all(request)
-                    .map(cards -> Stream.concat(
-                                    cards.stream().filter(card -> card.name().equals(name)),
-                                    cards.stream().filter(card -> card.resembles(name)))
-                            .findFirst()
-                            .or(() -> meansOwn.test(name) ? Optional.of(own(state)) : Optional.empty())
-                            .orElseThrow(() -> notServed(name, cards)));
+            return others(request).map(served -> {
+                List<ModelCard> cards = listed(state, served);
+                ModelCard found = meant(name, cards)
+                        .or(() -> meansOwn.test(name) ? Optional.of(own(state)) : Optional.empty())
+                        .orElseThrow(() -> unknown(name, state, cards));
+                if (found.isStarting()) {
+                    throw ApiException.notReady("the model '" + found.name()
+                            + "' is still starting, or its coordinator does not answer; ask again");
+                }
+                return found;
+            });
         });
     }
 
-    private static ModelCard own(Local.SwarmState state) {
+    private static Optional<ModelCard> meant(String name, List<ModelCard> cards) {
+        return Stream.<Predicate<ModelCard>>of(
+                        card -> card.file().equals(name) || card.name().equals(name),
+                        card -> card.isCalled(name),
+                        card -> card.resembles(name),
+                        card -> card.resemblesGiven(name))
+                .flatMap(matches -> cards.stream().filter(matches))
+                .findFirst();
+    }
+
+    /** Without a roster, nobody knows which model a coordinator will have once it has found one. */
+    private ApiException unknown(String name, Local.SwarmState state, List<ModelCard> cards) {
+        if (!presets.get().isEmpty() || state.model() != null && !doors.oneSearches()) {
+            return notServed(name, cards);
+        }
+        return ApiException.notReady(
+                state.model() == null
+                        ? state.trouble()
+                        : "the model '" + name
+                                + "' is not known yet, and a coordinator is still looking for its model; ask again");
+    }
+
+    private ModelCard own(Local.SwarmState state) {
         ModelCard own = ModelCard.of(state);
         if (own == null) {
             throw ApiException.notReady(state.trouble());
         }
-        return own;
+        return withPreset(own);
+    }
+
+    private ModelCard withPreset(ModelCard card) {
+        return card.with(presets.get().getOrDefault(card.file(), ModelPreset.NONE));
     }
 
     private static ApiException notServed(String name, List<ModelCard> served) {
@@ -174,23 +236,28 @@ public final class ModelRouter {
         return ApiException.of(
                 404,
                 "model_not_found",
-                "the model '" + name + "' is not served here; "
-                        + (served.isEmpty()
-                                ? "no model is yet"
-                                : served.size() == 1 ? "served is " + there : "served are " + there));
+                "the model '" + name + "' is not served here; " + (served.size() == 1 ? "served is " : "served are ")
+                        + there);
     }
 
-    /** Lists the cluster's models, the own one first. Another coordinator is told of the own model only. */
+    /** Lists the cluster's models, the own one first. Another coordinator is told of the own model only, under its file's name. */
     public Future<List<ModelCard>> all(RoutingContext request) {
-        return others(request).compose(served -> swarm().map(state -> merged(state, served)));
+        return isForwarded(request) ? swarm().map(state -> merged(state, List.of())) : all();
     }
 
     /** Lists them all, also for a request that was forwarded here. */
     public Future<List<ModelCard>> all() {
-        return doors.models().compose(served -> swarm().map(state -> merged(state, served)));
+        return doors.models().compose(served -> swarm().map(state -> listed(state, served)));
     }
 
-    /** Lists them as last heard of, without waiting for the other coordinators. */
+    private List<ModelCard> listed(Local.SwarmState state, List<Doors.Served> served) {
+        var all = new LinkedHashMap<String, ModelCard>();
+        merged(state, served).forEach(card -> all.put(card.file(), card));
+        presets.get().keySet().forEach(file -> all.putIfAbsent(file, ModelCard.starting(file)));
+        return all.values().stream().map(this::withPreset).toList();
+    }
+
+    /** Lists those that run under their files' names, as last heard of, without waiting for the other coordinators. */
     public List<ModelCard> lastKnown(Local.SwarmState state) {
         return merged(state, doors.lastKnown());
     }
@@ -199,13 +266,14 @@ public final class ModelRouter {
         var all = new LinkedHashMap<String, ModelCard>();
         Stream.concat(Stream.ofNullable(ModelCard.of(state)), served.stream().map(Doors.Served::card))
                 .forEach(card -> all.merge(
-                        card.name(),
+                        card.file(),
                         card,
                         (first, next) -> new ModelCard(
-                                first.name(),
+                                first.file(),
                                 first.ready() || next.ready(),
                                 first.accepting() || next.accepting(),
-                                first.facts())));
+                                first.facts(),
+                                first.preset())));
         return List.copyOf(all.values());
     }
 

@@ -9,7 +9,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
+import shoal.codec.base.WebAddress;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TransferProgress;
 import shoal.verticles.config.Links;
@@ -42,9 +44,23 @@ public final class Models {
             if (resolver.isElsewhere(name)) {
                 return WebModel.resolve(name, environment, display.bar);
             }
-            boolean mayBeStored = !name.contains("/") && !new File(name).exists();
-            Path stored = mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
+            Path stored = stored(name, environment);
             return stored != null ? stored : resolver.resolve(name);
+        }
+    }
+
+    private static @Nullable Path stored(String name, Map<String, String> environment) throws IOException {
+        boolean mayBeStored = !name.contains("/") && !new File(name).exists();
+        return mayBeStored ? StoredModels.of(environment).find(name.strip()) : null;
+    }
+
+    /** As {@link ModelResolver#preset}. */
+    public static ModelPreset preset(String name, Map<String, String> environment) throws IOException {
+        if (Links.isMeant(name) || WebAddress.isMeant(name) || stored(name, environment) != null) {
+            return ModelPreset.NONE;
+        }
+        try (var display = new Display()) {
+            return new ModelResolver(environment, display).preset(name);
         }
     }
 

@@ -33,6 +33,7 @@ import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Output;
@@ -40,8 +41,8 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.config.TextFile;
 import shoal.verticles.launcher.Signals;
+import shoal.verticles.launcher.TemplateFile;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A conversation in the terminal, with a model file in this process. */
@@ -84,7 +85,7 @@ public final class ChatCommand implements Callable<Integer> {
     }
 
     @Option(
-            names = "--template",
+            names = {"--chat-template", "--template"},
             paramLabel = "FILE",
             description = "A Jinja chat template, instead of the model's own.")
     private @Nullable Path template;
@@ -135,6 +136,7 @@ public final class ChatCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object for each reply, and nothing else.")
     private boolean json;
 
+    private ModelPreset preset = ModelPreset.NONE;
     private final AtomicBoolean interrupted = new AtomicBoolean();
     private final PrintStream out = Terminal.forModelText();
 
@@ -146,13 +148,15 @@ public final class ChatCommand implements Callable<Integer> {
         Bounds.requireRange("--picture-tokens", pictureTokens, 0, ProjectorConfig.MAX_TOKENS);
         prefixOptions.check();
         Sampling asked = samplingOptions.sampling(json);
-        String source = template == null ? null : TextFile.read(template);
+        String source = template == null ? null : TemplateFile.read(template);
+        preset = Models.preset(named.model(), System.getenv());
+        tokens = samplingOptions.tokenLimit(tokens, preset);
         try (FoundModel model = Models.find(named.model(), linkOptions);
                 var display = new ArrivalDisplay(model);
                 LocalModel local = computeOptions.open(model, (_, _) -> tokens);
                 var _ = prefixOptions.attach(local, model, null);
                 Drafter drafter = draftOptions.open(
-                        local, samplingOptions.withRecommended(asked, local.header()), computeOptions, tokens);
+                        local, samplingOptions.withRecommended(asked, local.header(), preset), computeOptions, tokens);
                 LocalGenerator.Context context = local.generator().openContext()) {
             ChatFormat format;
             try {
@@ -177,7 +181,7 @@ public final class ChatCommand implements Callable<Integer> {
                         + "Ctrl-D or /quit ends.");
             }
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
-            Sampling sampling = samplingOptions.withRecommended(asked, local.header());
+            Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);
             var conversation = new Conversation(
                     local.generator(), context, contextLength, format, sampling, drafter, pictures, display);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
@@ -361,7 +365,7 @@ public final class ChatCommand implements Callable<Integer> {
             }
             messages.add(ChatPrompt.message("user", question));
             try {
-                PicturePrompt prompt = pictures.prompt(format, messages, generator.tokenizer());
+                PicturePrompt prompt = pictures.prompt(format, preset.complete(messages), generator.tokenizer());
                 List<Integer> ids = prompt.tokens();
                 int room = contextLength - ids.size();
                 if (room < 1) {
@@ -378,7 +382,7 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         private void answer(List<Integer> ids, int room) {
-            List<String> stops = stop == null ? List.of() : stop;
+            List<String> stops = stop == null ? preset.stop() : stop;
             ReplyDecoder decoder =
                     format.decoder(ids, Continuation.NONE, ToolSignatures.NONE, stops, sampling.grammar());
             var reply = new ChatReply(json ? null : out);

@@ -29,7 +29,7 @@ public final class ChatPrompt {
         }
         if (header.text("tokenizer.chat_template") == null) {
             throw new MalformedException("the model has no chat template, so it is probably not made for conversations;"
-                    + " give one with --template FILE, or go on with a plain text with 'shoal generate'");
+                    + " give one with --chat-template FILE, or go on with a plain text with 'shoal generate'");
         }
         return new ChatPrompt(ChatTemplate.of(header));
     }

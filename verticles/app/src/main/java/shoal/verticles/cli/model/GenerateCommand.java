@@ -34,6 +34,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Terminal;
@@ -44,6 +45,7 @@ import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.store.FileWriter;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -88,6 +90,12 @@ public final class GenerateCommand implements Callable<Integer> {
             names = "--chat",
             description = "Take the prompt as a user's message, by the model's own chat template (with --model).")
     private boolean chat;
+
+    @Option(
+            names = "--chat-template",
+            paramLabel = "FILE",
+            description = "With --chat: a Jinja chat template, instead of the model's own.")
+    private @Nullable Path template;
 
     @Option(names = "--stop", paramLabel = "TEXT", description = "End before this text; may be given again.")
     private @Nullable List<String> stop;
@@ -142,6 +150,8 @@ public final class GenerateCommand implements Callable<Integer> {
     /** The prompt's token ids, once a model file is open. */
     private int[] ids = {};
 
+    private ModelPreset preset = ModelPreset.NONE;
+
     @Override
     public Integer call() throws IOException {
         var out = Terminal.forModelText();
@@ -155,6 +165,12 @@ public final class GenerateCommand implements Callable<Integer> {
         if (!prefixOptions.asksPeer()) {
             requireNone(Stream.of("--secret-file"), "go with --at; a model file needs no secret");
         }
+        if (!chat) {
+            requireNone(Stream.of("--chat-template"), "go with --chat");
+        }
+        preset = where.model == null ? ModelPreset.NONE : Models.preset(where.model, System.getenv());
+        preset = template == null ? preset : preset.withChatTemplate(TemplateFile.read(template));
+        tokens = samplingOptions.tokenLimit(tokens, preset);
         try (FoundModel model = where.model == null ? bundled() : Models.find(where.model, linkOptions);
                 var display = new ArrivalDisplay(model)) {
             end(out, here(model, display, out, sampling));
@@ -185,15 +201,15 @@ public final class GenerateCommand implements Callable<Integer> {
     }
 
     private List<String> stops() {
-        return stop == null ? List.of() : stop;
+        return stop == null ? preset.stop() : stop;
     }
 
     /** Tokenizes the prompt, and returns the context length that the request needs. */
     private long positions(Gguf header, Tokenizer tokenizer) {
         ids = chat
-                ? ChatPrompt.of(header, null)
+                ? ChatPrompt.of(header, template == null ? null : preset.chatTemplate())
                         .encoder(tokenizer)
-                        .encode(List.of(ChatPrompt.message("user", prompt)), null, Map.of())
+                        .encode(preset.complete(List.of(ChatPrompt.message("user", prompt))), null, Map.of())
                 : tokenizer.encode(prompt, true, true);
         return (long) ids.length + tokens;
     }
@@ -204,10 +220,10 @@ public final class GenerateCommand implements Callable<Integer> {
                 var _ = prefixOptions.attach(local, model, secretFile);
                 Drafter drafter = draftOptions.open(
                         local,
-                        samplingOptions.withRecommended(asked, local.header()),
+                        samplingOptions.withRecommended(asked, local.header(), preset),
                         computeOptions,
                         (long) ids.length + tokens)) {
-            Sampling sampling = samplingOptions.withRecommended(asked, local.header());
+            Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);
             LocalGenerator generator = local.generator();
             Tokenizer tokenizer = generator.tokenizer();
             var request = new GenerationRequest(ids, tokens, sampling, stops(), drafter, contextShift);
@@ -255,7 +271,7 @@ public final class GenerateCommand implements Callable<Integer> {
                 .flatMap(group -> group.getValue().options().stream())
                 .map(OptionSpec::longestName);
         requireNone(
-                Stream.concat(Stream.of("--chat", "--context-shift"), mixed),
+                Stream.concat(Stream.of("--chat", "--chat-template", "--context-shift"), mixed),
                 "go with --model; with --at the cluster's machines compute, as they are set up");
         if (receipt != null
                 && (Files.isDirectory(receipt)

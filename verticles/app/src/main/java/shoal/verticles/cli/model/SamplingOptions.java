@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,7 @@ import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SamplingValues.Setting;
@@ -281,9 +283,43 @@ public final class SamplingOptions {
         return new SamplingValues(values);
     }
 
-    /** The sampling with the model's recommendations for the options that were not given. */
-    Sampling withRecommended(Sampling sampling, Gguf model) {
-        return chosen().over(RecommendedSampling.of(model)).applyTo(sampling);
+    /** The sampling with the preset's values, or else the model's recommendations, for the options that were not given. */
+    Sampling withRecommended(Sampling sampling, Gguf model, ModelPreset preset) {
+        var others = new HashMap<>(preset.otherSampling());
+        others.keySet().removeIf(name -> isGiven("--" + name.replace('_', '-')));
+        Sampling.Penalties penalties = sampling.penalties();
+        var base = new Sampling(
+                sampling.temperature(),
+                sampling.topK(),
+                sampling.topP(),
+                sampling.minP(),
+                others.getOrDefault("typical_p", (double) typicalP).floatValue(),
+                new Sampling.Penalties(
+                        penalties.lastN(),
+                        penalties.repeat(),
+                        others.getOrDefault("frequency_penalty", (double) frequencyPenalty)
+                                .floatValue(),
+                        others.getOrDefault("presence_penalty", (double) presencePenalty)
+                                .floatValue()),
+                sampling.dry(),
+                sampling.xtc(),
+                sampling.mirostat(),
+                sampling.logitBias(),
+                sampling.grammar(),
+                sampling.logprobs(),
+                others.containsKey("seed") ? others.get("seed").longValue() : seed);
+        return chosen().over(preset.sampling())
+                .over(RecommendedSampling.of(model))
+                .applyTo(base);
+    }
+
+    /** The command's --tokens, unless that is left to its default and the preset has a limit. */
+    int tokenLimit(int tokens, ModelPreset preset) {
+        return isGiven("--tokens") || preset.maxTokens() == 0 ? tokens : preset.maxTokens();
+    }
+
+    private boolean isGiven(String option) {
+        return command.commandLine().getParseResult().hasMatchedOption(option);
     }
 
     private static String option(Setting setting) {

@@ -101,7 +101,7 @@ final class MachineOptions {
             throw new ProfileException("up and join need api.enabled. Leave that key out.");
         }
         api.allowedOrigins();
-api.allowedHosts();
+        api.allowedHosts();
         checked.profile().compute().heldExperts();
         checked.check();
         int free = freeApiPort(api);

@@ -290,6 +290,12 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "coordinator.mmproj: which projector of the bootstrap's, or none.")
         private @Nullable String mmproj;
 
+        @Option(
+                names = "--chat-template",
+                paramLabel = "FILE",
+                description = "coordinator.chatTemplate: a Jinja chat template, instead of the model's own.")
+        private @Nullable String chatTemplate;
+
         Coordinator() {
             super(Role.COORDINATOR);
         }
@@ -298,6 +304,7 @@ public abstract class RoleCommand implements Callable<Integer> {
         void apply(ProfileReader reader) {
             option(reader, "--model", "coordinator.model", model);
             option(reader, "--mmproj", "coordinator.mmproj", mmproj);
+            option(reader, "--chat-template", "coordinator.chatTemplate", chatTemplate);
             if (standby) {
                 reader.option("--standby", "coordinator.standby", true);
             }

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -21,6 +22,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.swarm.MachineSettings;
@@ -64,6 +66,13 @@ public final class UpCommand implements Callable<Integer> {
                     "tracker.enabled: be a tracker too, from which tabs and torrent clients take the model by its magnet link.")
     private boolean tracker;
 
+    @Option(
+            names = "--chat-template",
+            paramLabel = "FILE",
+            description =
+                    "A Jinja chat template, for a model that has none or a wrong one. It is remembered until the model is named again.")
+    private @Nullable Path chatTemplate;
+
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MachineOptions machineOptions;
@@ -90,13 +99,15 @@ public final class UpCommand implements Callable<Integer> {
                 chosen.keys(),
                 staysPrivate ? "A private swarm uses no tracker, so fetch it first with shoal fetch --public." : null,
                 !staysPrivate);
-        var models = new UpModels(chosen, access, projectorOptions);
+        var models = new UpModels(
+                chosen, access, projectorOptions, chatTemplate == null ? null : TemplateFile.read(chatTemplate));
         try (SeedLinks seeds =
                 names.isEmpty() ? models.again(earlier == null ? List.of() : earlier.models()) : models.named(names)) {
             MachineSettings settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet();
             MachineOptions.endOnSignal(() -> System.err.println("\nThe swarm is kept: shoal up starts it again."));
-            Charter charter = charter(settings, seeds, named, earlier);
+            models.presets().keep();
+            Charter charter = charter(settings, seeds, models.presets(), named, earlier);
             SwarmBook book = before.isPresent()
                     ? SwarmBook.open(settings.store()).orElseThrow()
                     : SwarmBook.found(settings.store(), charter, settings.machineName());
@@ -106,7 +117,12 @@ public final class UpCommand implements Callable<Integer> {
                     System.out.println("starting \"" + charter.name() + "\""
                             + (charter.isPrivate() ? ", a private swarm" : "") + " …");
                     machine.start(
-                            seeds.folder(), seeds.projectors(), seeds.arriving(), seeds::arrived, !withoutPortMapping);
+                            seeds.folder(),
+                            seeds.projectors(),
+                            models.presets().all(),
+                            seeds.arriving(),
+                            seeds::arrived,
+                            !withoutPortMapping);
                     machine.tellTracker(line -> System.out.println(ErrorLine.printable(line)));
                     new OwnerConsole(machine, book, !withoutInvitation).start();
                     machine.run();
@@ -136,7 +152,12 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     /** What the command line leaves open stays as it was. */
-    private Charter charter(MachineSettings settings, SeedLinks seeds, List<Endpoint> named, @Nullable Charter earlier)
+    private Charter charter(
+            MachineSettings settings,
+            SeedLinks seeds,
+            UpPresets presets,
+            List<Endpoint> named,
+            @Nullable Charter earlier)
             throws IOException {
         return new Charter(
                 earlier != null && machineOptions.name() == null
@@ -147,6 +168,7 @@ public final class UpCommand implements Callable<Integer> {
                 earlier == null ? List.of() : earlier.addresses(),
                 earlier != null && relays.isEmpty() && named.isEmpty() ? earlier.relays() : named,
                 seeds.names(),
-                seeds.bytes());
+                seeds.bytes(),
+                presets.forMembers(isPrivate(earlier)));
     }
 }

@@ -8,7 +8,9 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkAccess;
 import shoal.verticles.cli.files.ModelArrival;
@@ -27,7 +29,17 @@ final class UpModels {
     private final Map<Path, Path> projectors = new HashMap<>();
     private final Map<Path, ArrivingFile> arriving = new LinkedHashMap<>();
 
-    UpModels(MachineSettings settings, LinkAccess access, ProjectorOptions projectorOptions) {
+    private final UpPresets presets;
+    private final @Nullable String chatTemplate;
+
+    /** @param chatTemplate the Jinja text for the one model; null for none */
+    UpModels(
+            MachineSettings settings,
+            LinkAccess access,
+            ProjectorOptions projectorOptions,
+            @Nullable String chatTemplate) {
+        this.chatTemplate = chatTemplate;
+        presets = new UpPresets(settings.store());
         this.settings = settings;
         this.access = access;
         this.projectorOptions = projectorOptions;
@@ -39,14 +51,18 @@ final class UpModels {
             throw new ProfileException(
                     "--mmproj goes with one model. With several, put each projector beside its model.");
         }
+        requireOneForTemplate(names);
+        var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
             files.add(find(name));
+            String file = seededName(files.getLast());
+            given.put(file, Models.preset(name, System.getenv()).withNames(UpPresets.names(name, file)));
             Path projector = projectorOptions.find(name, files.getLast());
             if (projector != null) {
                 projectors.put(files.getLast(), projector);
             }
         }
-        return SeedLinks.create(settings.store(), files, projectors, arriving);
+        return seeds(given);
     }
 
     /** Takes the models of the last start. @param names as in its charter */
@@ -55,7 +71,10 @@ final class UpModels {
             throw new ProfileException(
                     "no swarm has run in " + settings.store() + " yet. Name a model: shoal up MODEL");
         }
+        requireOneForTemplate(names);
+        var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
+            given.put(name, presets.earlier(name));
             Path link = SeedLinks.place(settings.store(), name);
             String unfinished = Files.exists(link) ? null : SeedLinks.unfinished(settings.store(), name);
             if (unfinished == null && !Files.exists(link)) {
@@ -68,7 +87,31 @@ final class UpModels {
                 projectors.put(files.getLast(), projector);
             }
         }
+        return seeds(given);
+    }
+
+    /** Complete once the models are found. */
+    UpPresets presets() {
+        return presets;
+    }
+
+    private void requireOneForTemplate(List<String> names) {
+        if (chatTemplate != null && names.size() > 1) {
+            throw new ProfileException("--chat-template goes with one model. Start that one alone.");
+        }
+    }
+
+    private SeedLinks seeds(Map<String, ModelPreset> given) throws IOException {
+        if (chatTemplate != null) {
+            given.replaceAll((_, preset) -> preset.withChatTemplate(chatTemplate));
+        }
+        presets.put(given);
         return SeedLinks.create(settings.store(), files, projectors, arriving);
+    }
+
+    private String seededName(Path model) {
+        ArrivingFile coming = arriving.get(model);
+        return coming != null ? coming.name() : SeedLinks.seededName(String.valueOf(model.getFileName()));
     }
 
     private Path find(String name) throws IOException {

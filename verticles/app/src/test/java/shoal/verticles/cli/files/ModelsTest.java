@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,13 +21,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ModelPreset;
+import shoal.verticles.cli.OllamaFolder;
 import shoal.verticles.cli.Program;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.hub.LibraryModel;
 import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 
 /** Models that are named by where they lie: other programs' folders, the store, and magnet links. */
@@ -122,7 +128,62 @@ final class ModelsTest {
             assertTrue(Files.isSameFile(blob, Models.resolve(name, environment)), name);
         }
         assertTrue(Models.resolve("small", environment).endsWith("small.gguf"));
-        assertThrows(IOException.class, () -> Models.resolve("unfinished:8b", environment));
+        assertRefused("unfinished:8b", "ollama pull unfinished:8b");
+        assertRefused("tuned:8b", "LoRA adapter");
+        write(
+                "o/manifests/registry.ollama.ai/who/tuned/latest",
+                manifest.replace("projector", "adapter").formatted("4".repeat(64), WEIGHTS));
+        assertRefused("who/tuned", "LoRA adapter");
+    }
+
+    private void assertRefused(String name, String cause) {
+        String said = assertThrows(MalformedException.class, () -> Models.resolve(name, environment))
+                .getMessage();
+        assertTrue(said.contains(cause), said);
+    }
+
+    @Test
+    void aModelfileAppliesOrIsSaidNotTo() throws IOException {
+        environment.put("OLLAMA_MODELS", "~/o");
+        OllamaFolder.add(
+                home.resolve("o"),
+                "butler/latest",
+                Map.of(
+                        "system",
+                        "Serve.",
+                        "license",
+                        "Free.",
+                        "template",
+                        "{{ .Prompt }}",
+                        "messages",
+                        "[{\"role\":\"user\",\"content\":\"Tea?\"}]",
+                        "params",
+                        "{\"temperature\":0.5,\"stop\":[\"User:\",\"\"],\"num_gpu\":3,\"mirostat\":1}"));
+        var notes = new ArrayList<String>();
+        var resolver = new ModelResolver(environment, new ResolveListener() {
+            @Override
+            public void note(String line) {
+                notes.add(line);
+            }
+
+            @Override
+            public void progress(String file, long done, long total) {}
+        });
+        assertEquals(
+                new ModelPreset(
+                        List.of(),
+                        "Serve.",
+                        List.of(new ModelPreset.Message("user", "Tea?")),
+                        Map.of("temperature", 0.5),
+                        List.of("User:"),
+                        ""),
+                resolver.preset("butler"));
+        assertTrue(
+                notes.toString()
+                        .matches(
+                                ".*butler:latest.*stop text \"\".*num_gpu 3.*mirostat 1.*Go template[^,]*, or of --chat-template\\)]"),
+                notes::toString);
+        assertEquals(ModelPreset.NONE, resolver.preset(Program.MODEL.toString()));
     }
 
     @ParameterizedTest

@@ -1,0 +1,39 @@
+package shoal.verticles.coordinator;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
+import shoal.verticles.bus.Local;
+
+final class PresetRequestsTest {
+    private static final PresetRequests PRESET = new PresetRequests(
+            new ModelPreset(List.of(), "Serve.", List.of(), Map.of("num_predict", 9.0), List.of("User:"), ""));
+
+    private static Local.StartGeneration request(int maxTokens, String stop) {
+        return new Local.StartGeneration(
+                "id",
+                new Local.Prompt.Text("Once"),
+                maxTokens,
+                Sampling.GREEDY,
+                SamplingValues.NONE,
+                stop.isEmpty() ? List.of() : List.of(stop),
+                false,
+                false,
+                "",
+                null,
+                false,
+                false,
+                null);
+    }
+
+    @Test
+    void aRequestsOwnLimitAndStopTextsReplaceThePresets() {
+        assertEquals(request(9, "User:"), PRESET.complete(request(0, "")));
+        assertEquals(request(20, "."), PRESET.complete(request(20, ".")));
+    }
+}
