@@ -41,9 +41,10 @@ public final class Generator {
 
     /** @param translator runs on a worker */
     public ModelRouter.Route route(Function<ObjectNode, Translation> translator) {
-        return (request, body, _) -> {
+        return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
-            return bodies.onWorker(() -> translator.apply(body)).compose(wanted -> generate(request, wanted, receipt));
+            return bodies.onWorker(() -> translator.apply(model.withDefaults(body)))
+                    .compose(wanted -> generate(request, wanted, receipt));
         };
     }
 

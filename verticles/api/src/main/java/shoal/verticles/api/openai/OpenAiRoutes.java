@@ -17,12 +17,17 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
         router.post("/v1/responses")
                 .handler(models.to(generator.route(body -> new ResponseRequest(body, store).translate())));
         router.get("/v1/models").handler(this::listModels);
-        router.get("/v1/models/:id")
-                .handler(request -> models.find(request, request.pathParam("id"))
-                        .onFailure(request::fail)
-                        .onSuccess(model -> Replies.write(request, 200, model.toJson())));
+        router.get("/v1/models/:id").handler(this::showModel);
+        router.getWithRegex("/v1/models/(?<id>.+)")
+                .handler(this::showModel); // Not every client encodes the slashes of a name.
         router.get("/v1/shoal/streams/:id").handler(generator::resume);
         generator.inheritStreams(CompletionRequest::inherited);
+    }
+
+    private void showModel(RoutingContext request) {
+        models.find(request, request.pathParam("id"))
+                .onFailure(request::fail)
+                .onSuccess(model -> Replies.write(request, 200, model.toJson()));
     }
 
     private void listModels(RoutingContext request) {
