@@ -214,6 +214,8 @@ class HouseTest {
                 "bridge.model.text",
                 "codec.base",
                 "codec.gguf");
+        may("bridge.convert", "codec.wire");
+        may("verticles.hub", "codec.wire");
         may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
 
         // The library stands on the engine alone, and its adapters on its public classes.

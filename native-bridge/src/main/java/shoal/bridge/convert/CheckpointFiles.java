@@ -23,6 +23,7 @@ final class CheckpointFiles {
     static final String SPECIAL_TOKENS = "special_tokens_map.json";
     static final String TEMPLATE_JINJA = "chat_template.jinja";
     static final String TEMPLATE_JSON = "chat_template.json";
+    static final String NAMED_TEMPLATES = "additional_chat_templates";
     static final String WORD_PIECES = "vocab.txt";
     static final String MODULES = "modules.json";
     static final String POOLING = "1_Pooling/config.json";
@@ -37,6 +38,8 @@ final class CheckpointFiles {
     private static final String SINGLE = "model.safetensors";
     private static final String INDEX = "model.safetensors.index.json";
     private static final Pattern PLAIN_NAME = Pattern.compile("[^/\\\\:\\p{Cc}]{1,240}\\.safetensors");
+
+    private static final Pattern NAMED_TEMPLATE = Pattern.compile(NAMED_TEMPLATES + "/\\w[\\w .-]{0,99}\\.jinja");
 
     private CheckpointFiles() {}
 
@@ -62,11 +65,20 @@ final class CheckpointFiles {
         if (!names.contains(SINGLE)) { // The transformers library also prefers the single file.
             wanted.add(INDEX);
         }
+        names.stream().filter(CheckpointFiles::isNamedTemplate).sorted().forEach(wanted::add);
         return wanted.stream().filter(names::contains).toList();
     }
 
+    static boolean isNamedTemplate(String path) {
+        return NAMED_TEMPLATE.matcher(path).matches();
+    }
+
+    static boolean isAdapter(String name) {
+        return name.matches("adapter_model\\.(safetensors|bin)|adapters\\.safetensors");
+    }
+
     private static String whyNoWeights(Collection<String> names) {
-        if (any(names, "adapter_(config\\.json|model\\..*)")) {
+        if (any(names, "adapter_(config\\.json|model\\..*)|adapters\\.safetensors")) {
             return "this is a LoRA adapter, not a whole model. Merge it into its base model (PEFT's merge_and_unload), or use a merged release.";
         }
         if (any(names, "model-[0-9]+-of-[0-9]+\\.safetensors")) {

@@ -8,6 +8,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import shoal.codec.base.MalformedException;
@@ -31,12 +32,25 @@ final class CheckpointFolder {
         if (Files.exists(folder) && !Files.isDirectory(folder)) {
             throw new MalformedException("this is a file. Name the folder that holds config.json and the safetensors.");
         }
-        try (Stream<Path> files = Files.list(folder)) {
-            Stream<String> nested =
-                    Stream.of(CheckpointFiles.POOLING).filter(name -> Files.exists(folder.resolve(name)));
-            return Stream.concat(files.map(file -> String.valueOf(file.getFileName())), nested)
-                    .toList();
+        var names = new ArrayList<>(namesIn(folder));
+        if (Files.exists(folder.resolve(CheckpointFiles.POOLING))) {
+            names.add(CheckpointFiles.POOLING);
         }
+        Path templates = folder.resolve(CheckpointFiles.NAMED_TEMPLATES);
+        if (Files.isDirectory(templates)) {
+            namesIn(templates).forEach(name -> names.add(CheckpointFiles.NAMED_TEMPLATES + "/" + name));
+        }
+        return names;
+    }
+
+    private static List<String> namesIn(Path folder) throws IOException {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.map(file -> String.valueOf(file.getFileName())).toList();
+        }
+    }
+
+    List<String> namedTemplates() {
+        return description.stream().filter(CheckpointFiles::isNamedTemplate).toList();
     }
 
     boolean has(String name) {

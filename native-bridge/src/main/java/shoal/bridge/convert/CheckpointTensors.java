@@ -24,8 +24,16 @@ final class CheckpointTensors implements ModelWriter.Source {
     private static final String ROPE_FACTORS = "rope_freqs.weight";
     private static final String SAME_MODEL = " Check that config.json and the weights are of the same model.";
 
-    /** Wrappers add these: the causal LM class, the multimodal class in either order, BERT's task classes, and torch.compile. */
-    private static final Pattern PREFIX = Pattern.compile("^(?:model\\.|language_model\\.|bert\\.|_orig_mod\\.){1,4}");
+    /** Wrappers add these: the causal LM class, the multimodal class in either order, BERT's task classes, DDP, PEFT, Lightning and TRL. */
+    private static final Pattern PREFIX = Pattern.compile(
+            "^(?:(?:model|language_model|bert|module|base_model|_forward_module|pretrained_model)\\.){1,8}");
+
+    /** torch.compile, FSDP and activation checkpointing wrap single layers too. */
+    private static final Pattern WRAPPER =
+            Pattern.compile("\\b_(?:orig_mod|fsdp_wrapped_module|checkpoint_wrapped_module)\\.");
+
+    /** What PEFT calls an adapter's tensors, and the layers that it has wrapped. */
+    private static final Pattern ADAPTER = Pattern.compile("\\.(?:lora_|ia3_l|base_layer\\.|modules_to_save\\.)");
 
     private final int headSize;
     private final List<Float> ropeFactors;
@@ -72,7 +80,7 @@ final class CheckpointTensors implements ModelWriter.Source {
         }
     }
 
-    /** Text generation needs neither the encoders of images and sound nor the RoPE tables that old checkpoints store. */
+    /** Text generation needs neither the encoders of images and sound, nor a trainer's value head, nor the RoPE tables that old checkpoints store. */
     static boolean isIgnored(String name) {
         String bare = bare(name);
         return Stream.of(
@@ -82,17 +90,18 @@ final class CheckpointTensors implements ModelWriter.Source {
                                 "audio_tower.",
                                 "embed_vision.",
                                 "embed_audio.",
-                                "vision_embedder.")
+                                "vision_embedder.",
+                                "v_head.")
                         .anyMatch(bare::startsWith)
                 || bare.endsWith("rotary_emb.inv_freq");
     }
 
     private static String bare(String name) {
-        return PREFIX.matcher(name).replaceFirst("");
+        return PREFIX.matcher(WRAPPER.matcher(name).replaceAll("")).replaceFirst("");
     }
 
     private void register(Safetensors.Tensor tensor) {
-        if (tensor.name().contains(".lora_")) {
+        if (ADAPTER.matcher(tensor.name()).find()) {
             throw new MalformedException(
                     tensor.file()
                             + " holds a LoRA adapter that is not merged. Merge it into its base model (PEFT's merge_and_unload).");
@@ -102,6 +111,15 @@ final class CheckpointTensors implements ModelWriter.Source {
         if (other != null) {
             throw new MalformedException("tensor " + tensor.name() + " is in both " + other.file() + " and "
                     + tensor.file() + ". Download all parts from the same revision.");
+        }
+    }
+
+    /** The embedding, and the output matrix unless it is tied and absent. Of two tied tensors, a checkpoint may keep either. */
+    void claimEnds(boolean tied, int vocabulary, int hidden) {
+        boolean keepsHead = tied && !has("embed_tokens.weight") && has("lm_head.weight");
+        claimWeight("token_embd", keepsHead ? "lm_head" : "embed_tokens", vocabulary, hidden);
+        if (has("lm_head.weight") || !tied) {
+            claimWeight("output", "lm_head", vocabulary, hidden);
         }
     }
 

@@ -34,16 +34,16 @@ record DecoderCheckpoint(CheckpointFolder folder, CheckpointConfig config) imple
         var tensors = new CheckpointTensors(
                 stored, CheckpointTensors::isIgnored, config.model().headSize(), config.ropeFactors());
         ModelConfig model = config.model();
-        tensors.claim("token_embd.weight", "embed_tokens.weight", Transform.NONE, model.vocabulary(), model.hidden());
+        tensors.claimEnds(
+                SentenceModules.pools(folder)
+                        || config.setting("tie_word_embeddings").flag(false),
+                model.vocabulary(),
+                model.hidden());
         for (int layer = 0; layer < model.layers(); layer++) {
             claimLayer(tensors, "blk." + layer + ".", "layers." + layer + ".");
         }
         claimNorm(tensors, "output_norm", "norm", model.hidden());
-        if (tensors.has("lm_head.weight")
-                || !(SentenceModules.pools(folder)
-                        || config.setting("tie_word_embeddings").flag(false))) {
-            tensors.claim("output.weight", "lm_head.weight", Transform.NONE, model.vocabulary(), model.hidden());
-        }
+
         tensors.requireAllClaimed(config.family().title());
         return tensors;
     }

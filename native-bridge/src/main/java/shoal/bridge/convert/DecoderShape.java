@@ -63,14 +63,6 @@ record DecoderShape(
         return found;
     }
 
-    /** Claims the embedding, and the output matrix unless it is tied and absent. */
-    void claimEnds(CheckpointTensors tensors, boolean tied) {
-        tensors.claimWeight("token_embd", "embed_tokens", vocabulary, hidden);
-        if (tensors.has("lm_head.weight") || !tied) {
-            tensors.claimWeight("output", "lm_head", vocabulary, hidden);
-        }
-    }
-
     void claimFeedForward(CheckpointTensors tensors, String to, String suffix, String from, int width) {
         tensors.claimWeight(to + "ffn_gate" + suffix, from + "gate_proj", width, hidden);
         tensors.claimWeight(to + "ffn_up" + suffix, from + "up_proj", width, hidden);

@@ -122,7 +122,7 @@ final class Gemma4Checkpoint implements Checkpoint {
                 IntStream.range(0, fullHeadSize / 2)
                         .mapToObj(pair -> pair < turned ? factor : STILL)
                         .toList());
-        shape.claimEnds(tensors, setting("tie_word_embeddings").flag(true));
+        tensors.claimEnds(setting("tie_word_embeddings").flag(true), shape.vocabulary(), shape.hidden());
         tensors.claimWeight("output_norm", "norm", shape.hidden());
         if (perLayer > 0) {
             long all = (long) perLayer * shape.layers();

@@ -92,6 +92,18 @@ final class JsonValue {
         return node.isArray();
     }
 
+    boolean isObject() {
+        return node.isObject();
+    }
+
+    boolean isFalse() {
+        return node.isBoolean() && !node.booleanValue();
+    }
+
+    double numberOrNaN() {
+        return node.isNumber() ? node.numberValue().doubleValue() : Double.NaN;
+    }
+
     /** The keys in the file's order; none if the value is absent. */
     Collection<String> keys() {
         requireObject();

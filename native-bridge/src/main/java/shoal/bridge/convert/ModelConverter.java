@@ -3,6 +3,7 @@ package shoal.bridge.convert;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.make.FileType;
@@ -21,7 +22,10 @@ import shoal.codec.gguf.GgufWriter;
  */
 public final class ModelConverter {
     /** Raised whenever the same input gives other bytes. Caches of converted files use it in their keys. */
-    public static final int VERSION = 1;
+    public static final int VERSION = 2;
+
+    /** This version takes neither the recommended sampling nor the folder of named templates. Its files are still in use. */
+    public static final int FIRST_VERSION = 1;
 
     /** Room for the vocabulary, and for norms and biases in F32. */
     private static final long OVERHEAD_BYTES = 64L << 20;
@@ -44,12 +48,37 @@ public final class ModelConverter {
 
     /** Whether the converter may read a file, by its path in the model's folder. */
     public static boolean mayRead(String path) {
-        return !path.contains("/") || path.equals(CheckpointFiles.POOLING);
+        return !path.contains("/") || path.equals(CheckpointFiles.POOLING) || CheckpointFiles.isNamedTemplate(path);
     }
 
     /** Selects the small files that the converter reads, from the names of all files of a folder or repository. */
     public static List<String> descriptionFiles(Collection<String> names) {
-        return CheckpointFiles.description(names);
+        return descriptionFiles(names, VERSION);
+    }
+
+    /** Those that an earlier version read. */
+    public static List<String> descriptionFiles(Collection<String> names, int version) {
+        return CheckpointFiles.description(names).stream()
+                .filter(name -> version > FIRST_VERSION || !CheckpointFiles.isNamedTemplate(name))
+                .toList();
+    }
+
+    /** Whether this version writes more than the first did. It reads generation_config.json. */
+    public static boolean addsToFirstVersion(Path folder, Collection<String> names) throws IOException {
+        var files = new CheckpointFolder(folder, descriptionFiles(names));
+        return !files.namedTemplates().isEmpty()
+                || !GenerationConfig.sampling(files).isEmpty();
+    }
+
+    /** What to tell the user of an adapter that lies beside the weights, which may have it merged in or not; null if there is none. */
+    public static @Nullable String adapterNote(Collection<String> names) {
+        return names.stream()
+                .filter(CheckpointFiles::isAdapter)
+                .findFirst()
+                .map(
+                        name -> "the LoRA adapter " + name
+                                + " is not applied. Unless the weights beside it have it already, merge it first (PEFT's merge_and_unload).")
+                .orElse(null);
     }
 
     /** Checks the {@link #descriptionFiles} in the folder, and returns the names of the safetensors files that are needed. */
@@ -86,11 +115,20 @@ public final class ModelConverter {
      * @param type one of {@link #types}, or null for the publisher's precision
      */
     public static void convert(Path folder, Path out, @Nullable FileType type, Progress progress) throws IOException {
+        convert(folder, out, type, VERSION, progress);
+    }
+
+    /** Writes the bytes that a version wrote, so that a damaged file of it can be restored. */
+    public static void convert(Path folder, Path out, @Nullable FileType type, int version, Progress progress)
+            throws IOException {
+        if (version < FIRST_VERSION || version > VERSION) {
+            throw new MalformedException("version " + version + " of the converter is unknown here. Update Shoal.");
+        }
         if (type != null && !types().contains(type)) {
             throw new MalformedException("converting to " + type + " is not supported. Choose one of " + types() + ".");
         }
         List<String> names = CheckpointFolder.list(folder);
-        List<String> description = descriptionFiles(names);
+        List<String> description = descriptionFiles(names, version);
         var files = new CheckpointFolder(folder, description);
         Checkpoint checkpoint = Checkpoint.read(files);
         List<String> weights = CheckpointFiles.weights(files, names);
@@ -101,8 +139,12 @@ public final class ModelConverter {
                 stored.open(files.file(name));
             }
             CheckpointTensors tensors = checkpoint.tensors(stored);
+            var metadata = new LinkedHashMap<>(checkpoint.metadata());
+            if (version > FIRST_VERSION) {
+                metadata.putAll(GenerationConfig.sampling(files));
+            }
             var writer = new ModelWriter(
-                    GgufWriter.write(checkpoint.metadata(), tensors.shapes()).gguf(),
+                    GgufWriter.write(metadata, tensors.shapes()).gguf(),
                     type == null ? tensors.precision() : type,
                     false);
             long total = writer.sizeBytes();

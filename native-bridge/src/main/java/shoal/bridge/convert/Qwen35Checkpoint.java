@@ -94,7 +94,7 @@ final class Qwen35Checkpoint implements Checkpoint {
     public CheckpointTensors tensors(Safetensors stored) {
         var tensors = new CheckpointTensors(stored, CheckpointTensors::isIgnored, shape.headSize(), List.of());
         int hidden = shape.hidden();
-        shape.claimEnds(tensors, setting("tie_word_embeddings").flag(false));
+        tensors.claimEnds(setting("tie_word_embeddings").flag(false), shape.vocabulary(), shape.hidden());
         claimNorm(tensors, "output_norm", "norm", hidden);
         for (int layer = 0; layer < shape.layers(); layer++) {
             claimLayer(tensors, layer, "layers." + layer + ".");

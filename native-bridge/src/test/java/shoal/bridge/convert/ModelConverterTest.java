@@ -21,7 +21,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.generate.LocalGenerator;
+import shoal.bridge.generate.RecommendedSampling;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -109,9 +111,65 @@ class ModelConverterTest {
             digest.update(checkpoint.convert(FileType.Q4_K_M));
         }
         assertEquals(
-                "1 f60077d8bc1919505259b9783491bdd96a7cbead0a98441985a809d676288202",
+                "2 f60077d8bc1919505259b9783491bdd96a7cbead0a98441985a809d676288202",
                 ModelConverter.VERSION + " " + HexFormat.of().formatHex(digest.digest()),
                 "peers and caches rely on these bytes: raise ModelConverter.VERSION when they change");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+    'do_sample': true, 'temperature': 0.6, 'top_k': 20, 'top_p': 0.9 | {TEMP=0.6, TOP_K=20.0, TOP_P=0.9}
+    'temperature': 1, 'min_p': 0.05, 'repetition_penalty': 1.1       | {TEMP=1.0, MIN_P=0.05, PENALTY_REPEAT=1.1}
+    'do_sample': false, 'temperature': 0.6                           | {TEMP=0.0}
+    'temperature': 'warm', 'top_k': -1, 'top_p': null                | {}
+    """)
+    void recommendedSamplingIsKept(String config, String expected) throws Exception {
+        var checkpoint = new TinyCheckpoint(temp, "mistral");
+        checkpoint.set("generation_config.json", config);
+        try (ModelFile file = checkpoint.open(null)) {
+            assertEquals(
+                    expected, RecommendedSampling.of(file.header()).values().toString());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void namedTemplatesAreKept(boolean inFolder) throws Exception {
+        var checkpoint = new TinyCheckpoint(temp, "mistral");
+        if (inFolder) {
+            Files.createDirectory(checkpoint.folder.resolve("additional_chat_templates"));
+            checkpoint.write("chat_template.jinja", "plain");
+            checkpoint.write("additional_chat_templates/tool_use.jinja", "tools");
+            checkpoint.write("additional_chat_templates/._tool_use.jinja", "");
+        } else {
+            checkpoint.set("tokenizer_config.json", "'chat_template': {'default': 'plain', 'tool_use': 'tools'}");
+        }
+        try (ModelFile file = checkpoint.open(null)) {
+            assertEquals("plain", file.header().text("tokenizer.chat_template"));
+            assertEquals("tools", file.header().text("tokenizer.chat_template.tool_use"));
+            assertArrayEquals(new String[] {"tool_use"}, file.header().texts("tokenizer.chat_templates"));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+    model.embed_tokens  | lm_head
+    ^                   | module.
+    ^                   | _orig_mod.module.
+    ^                   | base_model.model.
+    (layers.[0-9]+.)    | $1_checkpoint_wrapped_module._orig_mod.
+    """)
+    void tensorsMayHaveTheNamesThatTrainersGive(String part, String replacement) throws Exception {
+        var checkpoint = new TinyCheckpoint(temp, "mistral");
+        checkpoint.shapes.remove("lm_head.weight");
+        checkpoint.set("config.json", "'tie_word_embeddings': true");
+        checkpoint.writeWeights(_ -> {});
+        byte[] expected = checkpoint.convert(null);
+        checkpoint.writeWeights(header -> checkpoint
+                .shapes
+                .propertyNames()
+                .forEach(name -> header.set(name.replaceFirst(part, replacement), header.remove(name))));
+        assertArrayEquals(expected, checkpoint.convert(null));
     }
 
     @Test

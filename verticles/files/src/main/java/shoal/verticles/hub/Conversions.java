@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.convert.ModelConverter;
@@ -26,6 +28,9 @@ final class Conversions {
     /** Lies beside a conversion, and names the folder of its safetensors. */
     private static final String SOURCE_NOTE = ".source";
 
+    /** A key begins with the converter's version, unless that is the first. */
+    private static final Pattern DIRECTORY = Pattern.compile("(?<kind>\\w+)-((?<version>\\d{1,4})\\.)?\\w+");
+
     private final Path root;
     private final ResolveListener listener;
 
@@ -37,15 +42,49 @@ final class Conversions {
     /** @param type null for the publisher's precision */
     Path converted(SourceFolder folder, @Nullable FileType type) throws IOException {
         ModelSource source = folder.source();
-        String kind = type == null ? ORIGINAL : type.name();
+        String kind = kind(type);
         String name = source.modelName() + (type == null ? "" : "-" + type) + ".gguf";
         Path home = root.resolve(source.cacheName());
-        Path directory = home.resolve(kind + "-" + key(folder));
-        Path file = directory.resolve(name);
-        if (Files.isRegularFile(file)) {
-            noteSource(directory, folder);
+        Path file = home.resolve(kind + "-" + key(folder, ModelConverter.VERSION), name);
+        Path first = home.resolve(kind + "-" + key(folder, ModelConverter.FIRST_VERSION), name);
+        folder.tellOfAdapter(listener);
+        Path found = Files.isRegularFile(file)
+                ? file
+                : Files.isRegularFile(first) ? renewed(folder, type, first, file) : made(folder, type, file, first);
+        noteSource(directoryOf(found), folder);
+        return found;
+    }
+
+    /** A file of the converter's first version stays in use unless a better one can be made without downloading weights. */
+    private Path renewed(SourceFolder folder, @Nullable FileType type, Path first, Path file) {
+        try {
+            if (!folder.hasWeightsHere() || !ModelConverter.addsToFirstVersion(folder.location(), folder.names())) {
+                return first;
+            }
+            made(folder, type, file, first);
+            listener.note("the earlier conversion may be deleted once no swarm uses it: " + first);
             return file;
+        } catch (IOException | MalformedException failure) {
+            listener.note("using an earlier conversion, which lacks the recommended sampling and named templates: "
+                    + failure.getMessage());
+            return first;
         }
+    }
+
+    private static Path directoryOf(Path file) {
+        return Objects.requireNonNull(file.getParent());
+    }
+
+    private static String kind(@Nullable FileType type) {
+        return type == null ? ORIGINAL : type.name();
+    }
+
+    /** @param first is left alone, because a swarm that starts again has a link to it */
+    private Path made(SourceFolder folder, @Nullable FileType type, Path file, Path first) throws IOException {
+        ModelSource source = folder.source();
+        String kind = kind(type);
+        Path directory = directoryOf(file);
+        Path home = directoryOf(directory);
         folder.fetchCheckpoint(type, directory);
         CacheLock.holding(
                 home.resolve(kind + ".lock"),
@@ -54,12 +93,14 @@ final class Conversions {
                     if (!Files.isRegularFile(file)) {
                         // This removes what a killed conversion has left, and conversions of files that have changed
                         // since.
-                        deleteFolders(home, source.isMutable() ? kind + "-*" : String.valueOf(directory.getFileName()));
+                        deleteFolders(
+                                home,
+                                source.isMutable() ? kind + "-*" : String.valueOf(directory.getFileName()),
+                                directoryOf(first));
                         Files.createDirectories(directory);
                         convert(folder, type, file);
                     }
                 });
-        noteSource(directory, folder);
         return file;
     }
 
@@ -72,18 +113,28 @@ final class Conversions {
 
     /** Converts a damaged file again. Returns false if its source is not noted. */
     boolean restore(FileRepair repair) throws IOException {
-        Path directory = Objects.requireNonNull(repair.file().getParent());
+        Path directory = directoryOf(repair.file());
         Path note = directory.resolve(SOURCE_NOTE);
         if (!Files.isRegularFile(note)) {
             return false;
         }
         Path source = Path.of(Files.readString(note));
-        String kind = String.valueOf(directory.getFileName()).replaceFirst("-[^-]*$", "");
+        Matcher name = DIRECTORY.matcher(String.valueOf(directory.getFileName()));
+        if (!name.matches()) {
+            return false;
+        }
+        if (!Files.isDirectory(source)) {
+            throw new IOException(
+                    "its safetensors are no longer in " + source + ". Delete it, and name the model again.");
+        }
+        String kind = name.group("kind");
+        int version =
+                name.group("version") == null ? ModelConverter.FIRST_VERSION : Integer.parseInt(name.group("version"));
         FileType type = kind.equals(ORIGINAL) ? null : FileType.valueOf(kind);
         CacheLock.holding(
                 directory.resolveSibling(kind + ".lock"),
                 () -> {},
-                () -> repair.by(copy -> ModelConverter.convert(source, copy, type, (_, _) -> {})));
+                () -> repair.by(copy -> ModelConverter.convert(source, copy, type, version, (_, _) -> {})));
         return true;
     }
 
@@ -98,9 +149,9 @@ final class Conversions {
         }
     }
 
-    private static String key(SourceFolder folder) throws IOException {
-        List<String> description = folder.descriptionFiles();
-        var inputs = new StringBuilder().append(ModelConverter.VERSION);
+    private static String key(SourceFolder folder, int version) throws IOException {
+        List<String> description = folder.descriptionFiles(version);
+        var inputs = new StringBuilder().append(version);
         for (String name : folder.names()) {
             if (description.contains(name) || name.endsWith(".safetensors")) {
                 inputs.append('\0')
@@ -109,16 +160,19 @@ final class Conversions {
                         .append(folder.source().version(folder.prefix() + name));
             }
         }
-        return shortHash(inputs.toString());
+        return (version == ModelConverter.FIRST_VERSION ? "" : version + ".") + shortHash(inputs.toString());
     }
 
     static String shortHash(String text) {
         return Hash256.sha256(text.getBytes(StandardCharsets.UTF_8)).toHex().substring(0, 16);
     }
 
-    private static void deleteFolders(Path parent, String glob) throws IOException {
+    private static void deleteFolders(Path parent, String glob, Path spared) throws IOException {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(parent, glob)) {
             for (Path folder : folders) {
+                if (folder.equals(spared)) {
+                    continue;
+                }
                 try (Stream<Path> all = Files.walk(folder)) {
                     for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
                         Files.delete(path);

@@ -103,6 +103,7 @@ public final class ModelResolver {
                 throw new MalformedException("both " + tagged + " and " + type + " are asked for. Give one type.");
             }
             SourceFolder folder = SourceFolder.at(source, path);
+            folder.tellOfAdapter(listener);
             var checkpoint = new Checkpoint(folder.location(), type == null ? tagged : type);
             if (source instanceof HubSnapshot) {
                 folder.fetchCheckpoint(checkpoint.type, output);

@@ -1,6 +1,7 @@
 package shoal.verticles.hub;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -74,7 +75,7 @@ record SourceFolder(ModelSource source, String prefix) {
      * @param output the folder that the converted file will be written to
      */
     void fetchCheckpoint(@Nullable FileType type, Path output) throws IOException {
-        fetch(descriptionFiles(), new DiskSpace());
+        fetch(descriptionFiles(ModelConverter.VERSION), new DiskSpace());
         List<String> weights;
         try {
             weights = ModelConverter.weightFiles(location(), names());
@@ -88,9 +89,23 @@ record SourceFolder(ModelSource source, String prefix) {
         fetch(weights, new DiskSpace().add(output, ModelConverter.estimateBytes(bytes, type)));
     }
 
-    List<String> descriptionFiles() {
+    /** Whether there are safetensors that need no download. */
+    boolean hasWeightsHere() {
+        return names().stream()
+                .anyMatch(name ->
+                        name.endsWith(".safetensors") && Files.exists(location().resolve(name)));
+    }
+
+    void tellOfAdapter(ResolveListener listener) {
+        if (isCheckpoint() && ModelConverter.adapterNote(names()) instanceof String note) {
+            listener.note(source.label() + ": " + note);
+        }
+    }
+
+    /** @param version of the converter */
+    List<String> descriptionFiles(int version) {
         try {
-            return ModelConverter.descriptionFiles(names());
+            return ModelConverter.descriptionFiles(names(), version);
         } catch (MalformedException refusal) {
             throw labelled(refusal);
         }

@@ -73,9 +73,7 @@ public final class TorrentChoice {
     }
 
     private static List<String> checkpoint(TorrentInfo info, Set<String> paths, boolean allowed) {
-        List<String> top = paths.stream()
-                .filter(path -> !path.contains("/") && ModelConverter.mayRead(path))
-                .toList();
+        List<String> top = paths.stream().filter(ModelConverter::mayRead).toList();
         List<String> weights =
                 top.stream().filter(name -> name.endsWith(".safetensors")).toList();
         if (weights.isEmpty() || !top.contains("config.json")) {

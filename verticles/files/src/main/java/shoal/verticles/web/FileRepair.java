@@ -75,7 +75,8 @@ public final class FileRepair {
             Files.deleteIfExists(copy);
             maker.make(copy);
             if (!check.wrongRanges(copy).isEmpty()) {
-                throw new IOException("its origin now gives other bytes than it did");
+                throw new IOException(
+                        "its origin now gives other bytes than it did. Delete it, and name the model again.");
             }
             try (FileChannel written = FileChannel.open(copy, StandardOpenOption.WRITE)) {
                 written.force(true);

@@ -56,6 +56,16 @@ class ModelResolverTest {
         hub.close();
     }
 
+    @Test
+    void anAdapterBesideWholeWeightsIsNamed() throws IOException {
+        hub.files.putAll(SmallCheckpoint.files(1));
+        hub.files.put("adapter_model.safetensors", new byte[8]);
+        resolve(NAME);
+        assertTrue(
+                notes.stream().anyMatch(note -> note.contains("adapter_model.safetensors is not applied")),
+                notes::toString);
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {0, 1, (1 << 20) - 1, 1 << 20, (2 << 20) + 1})
     void downloadsIntoTheHubClientsLayoutAndThenNeedsNoNetwork(int size) throws IOException {

@@ -69,7 +69,8 @@ public final class SmallCheckpoint {
             end += tensor.getValue().stream().reduce(Short.BYTES, (a, b) -> a * b);
             header.put(
                     tensor.getKey(),
-                    Map.of("dtype", "BF16", "shape", tensor.getValue(), "data_offsets", List.of(begin, end)));
+                    new TreeMap<>(
+                            Map.of("dtype", "BF16", "shape", tensor.getValue(), "data_offsets", List.of(begin, end))));
         }
         byte[] json = JsonMapper.shared().writeValueAsBytes(header);
         ByteBuffer file = ByteBuffer.allocate(Long.BYTES + json.length + end)

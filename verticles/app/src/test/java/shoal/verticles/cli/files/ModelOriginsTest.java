@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,6 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.convert.ModelConverter;
+import shoal.bridge.model.ModelFile;
+import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.hub.LocalHub;
@@ -78,6 +82,42 @@ class ModelOriginsTest {
         rotAndRestore(file);
 
         assertArrayEquals(converted, Files.readAllBytes(file));
+    }
+
+    /** The folder's name and the file's hash are those that the converter's first version gave. */
+    @Test
+    void aConversionOfTheFirstVersionIsRestoredAndUsedUntilABetterOneIsMade() throws IOException {
+        hub.files.putAll(SmallCheckpoint.files(1));
+        hub.files.put("generation_config.json", "{\"temperature\": 0.6}".getBytes(StandardCharsets.UTF_8));
+        hub.files.put("additional_chat_templates/tool_use.jinja", "tools".getBytes(StandardCharsets.UTF_8));
+        String name = "hf.co/" + LocalHub.REPOSITORY;
+        Path file = Models.resolve(name, environment);
+        Path first = Files.move(file.getParent(), file.getParent().resolveSibling("original-fff96c4b5d5d24e4"))
+                .resolve(file.getFileName());
+        Path source = Path.of(Files.readString(first.resolveSibling(".source")));
+        ModelConverter.convert(source, first, null, ModelConverter.FIRST_VERSION, (_, _) -> {});
+
+        rotAndRestore(first);
+        assertEquals(
+                "01f171af64093aae82620f19f164ae5673b940172accbe16fa4be0565293a068",
+                Hash256.sha256(Files.readAllBytes(first)).toHex());
+
+        Path away = Files.createDirectory(directory.resolve("away"));
+        List<String> weights = hub.files.keySet().stream()
+                .filter(each -> each.endsWith(".safetensors"))
+                .toList();
+        for (String part : weights) {
+            Files.move(source.resolve(part), away.resolve(part));
+        }
+        assertEquals(first, Models.resolve(name, environment));
+        for (String part : weights) {
+            Files.move(away.resolve(part), source.resolve(part));
+        }
+        assertEquals(file, Models.resolve(name, environment));
+        try (ModelFile renewed = ModelFile.open(file)) {
+            assertEquals("tools", renewed.header().text("tokenizer.chat_template.tool_use"));
+        }
+        assertTrue(Files.exists(first));
     }
 
     @Test
