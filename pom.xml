@@ -75,7 +75,6 @@
     <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
     <spring-ai.version>2.1.1</spring-ai.version>
-    <twelvemonkeys.version>3.15.0</twelvemonkeys.version>
     <vertx.version>5.2.3</vertx.version>
     <webrtc-java.version>0.14.0</webrtc-java.version>
     <zxing.version>3.5.4</zxing.version>
@@ -339,11 +338,6 @@
         <groupId>org.webjars.npm</groupId>
         <artifactId>marked</artifactId>
         <version>${marked.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>com.twelvemonkeys.imageio</groupId>
-        <artifactId>imageio-webp</artifactId>
-        <version>${twelvemonkeys.version}</version>
       </dependency>
       <dependency>
         <groupId>org.jline</groupId>

@@ -30,10 +30,6 @@
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.twelvemonkeys.imageio</groupId>
-      <artifactId>imageio-webp</artifactId>
-    </dependency>
-    <dependency>
       <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-peers</artifactId>
       <type>test-jar</type>

@@ -646,10 +646,7 @@ class HouseTest {
                 alone("OpenTelemetry", under("io.opentelemetry"), "verticles.trace"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
-                alone(
-                        "image decoding",
-                        under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
-                        "verticles.picture"),
+                alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.picture"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common"),

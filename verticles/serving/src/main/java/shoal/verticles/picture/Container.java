@@ -1,121 +1,90 @@
 package shoal.verticles.picture;
 
+import java.awt.image.BufferedImage;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.Objects;
+import javax.imageio.ImageIO;
+import javax.imageio.ImageReader;
+import javax.imageio.stream.MemoryCacheImageInputStream;
 import shoal.codec.base.MalformedException;
 
-/** The segments of a picture file, read without decoding: its format and orientation, and what would make decoding unbounded. */
-final class Container {
-    /** Each scan of a progressive JPEG is a pass over all pixels. Encoders write about ten. */
-    private static final int MAX_SCANS = 64;
-
+/**
+ * The segments of a picture file, read without decoding: its size and orientation, and what would make decoding unbounded. A
+ * constructor throws {@link IndexOutOfBoundsException} if the file is cut off.
+ */
+abstract sealed class Container permits BmpFile, GifFile, JpegFile, PngFile, WebpFile {
     private static final int ORIENTATION_TAG = 0x0112;
 
-    enum Format {
-        PNG,
-        JPEG,
-        GIF,
-        WEBP,
-        BMP
-    }
+    final ByteBuffer bytes;
 
-    final Format format;
-    private final ByteBuffer bytes;
-    private int orientation = 1;
+    /** Of the canvas, before it is turned. */
+    int width;
 
-    /** @throws IndexOutOfBoundsException if the file is cut off */
-    Container(byte[] file) {
-        bytes = ByteBuffer.wrap(file);
-        format = format();
-        switch (format) {
-            case PNG -> readPng();
-            case JPEG -> readJpeg();
-            case WEBP -> readWebp();
-            case GIF, BMP -> {}
-        }
-    }
+    int height;
+
+    /** Where the first frame lies on the canvas. */
+    int left;
+
+    int top;
 
     /** As EXIF numbers it, 1 to 8. */
-    int orientation() {
-        return orientation;
+    int orientation = 1;
+
+    interface Reading<T> {
+        T from(ImageReader reader) throws IOException;
     }
 
-    private Format format() {
-        if (has(0, "\u0089PNG")) {
-            return Format.PNG;
+    Container(byte[] file, ByteOrder order) {
+        bytes = ByteBuffer.wrap(file).order(order);
+    }
+
+    static Container of(byte[] file) {
+        if (has(file, 0, "\u0089PNG")) {
+            return new PngFile(file);
         }
-        if (has(0, "\u00ff\u00d8")) {
-            return Format.JPEG;
+        if (has(file, 0, "\u00ff\u00d8")) {
+            return new JpegFile(file);
         }
-        if (has(0, "GIF8")) {
-            return Format.GIF;
+        if (has(file, 0, "GIF8")) {
+            return new GifFile(file);
         }
-        if (has(0, "RIFF") && has(8, "WEBP")) {
-            return Format.WEBP;
+        if (has(file, 0, "RIFF") && has(file, 8, "WEBP")) {
+            return new WebpFile(file);
         }
-        if (has(0, "BM")) {
-            return Format.BMP;
+        if (has(file, 0, "BM")) {
+            return new BmpFile(file);
         }
-        String found = has(4, "ftyp")
+        String found = has(file, 4, "ftyp")
                 ? "HEIC, AVIF or a video"
-                : has(0, "%PDF") ? "a PDF" : has(0, "<") ? "SVG or a web page" : "no picture that Shoal reads";
+                : has(file, 0, "%PDF")
+                        ? "a PDF"
+                        : has(file, 0, "<") ? "SVG or a web page" : "no picture that Shoal reads";
         throw new MalformedException("it is " + found + "; save it as PNG, JPEG, WebP or GIF");
     }
 
-    private void readPng() {
-        for (long at = 8; at + 8 < bytes.limit(); at += 12 + Integer.toUnsignedLong(bytes.getInt((int) at))) {
-            if (has((int) at + 4, "eXIf")) {
-                readExif((int) at + 8);
-                return;
-            }
+    /** The first frame, with its samples as they are stored. */
+    abstract BufferedImage decode() throws IOException;
+
+    /** The ICC profile of its RGB samples; empty for none. */
+    byte[] profile() {
+        return new byte[0];
+    }
+
+    /** Runs one of the JDK's decoders. */
+    static <T> T read(String format, byte[] file, Reading<T> reading) throws IOException {
+        ImageReader reader = ImageIO.getImageReadersByFormatName(format).next();
+        try (var in = new MemoryCacheImageInputStream(new ByteArrayInputStream(file))) {
+            reader.setInput(in, true, true);
+            return reading.from(reader);
+        } finally {
+            reader.dispose();
         }
     }
 
-    private void readJpeg() {
-        int scans = 0;
-        int exif = 0;
-        for (int at = 2; bytes.getChar(at) != 0xFFD9; ) {
-            int marker = bytes.getChar(at);
-            if (marker < 0xFFC0 || marker == 0xFFFF || (marker >= 0xFFD0 && marker <= 0xFFD8)) {
-                at++; // Coded data, padding and restart markers have no length.
-                continue;
-            }
-            if (marker == 0xFFE1 && exif == 0 && has(at + 4, "Exif")) {
-                exif = at + 4;
-                readExif(exif);
-            }
-            if (marker == 0xFFDA && ++scans > MAX_SCANS) {
-                throw new MalformedException("it is a JPEG of more than " + MAX_SCANS + " scans; save it again");
-            }
-            at += 2 + bytes.getChar(at + 2);
-        }
-    }
-
-    /** A frame states its own size, which the decoder allocates whatever the canvas says (RFC 9649). */
-    private void readWebp() {
-        bytes.order(ByteOrder.LITTLE_ENDIAN);
-        int exif = 0;
-        for (long next = 12; next + 8 < bytes.limit(); ) {
-            int at = (int) next;
-            long size = Integer.toUnsignedLong(bytes.getInt(at + 4));
-            next += has(at, "ANMF") ? 24 : 8 + size + size % 2;
-            if (has(at, "VP8")) {
-                Objects.checkFromIndexSize(at + 8L, size, bytes.limit());
-            }
-            if (has(at, "VP8 ")) {
-                PictureFile.requireSize(bytes.getChar(at + 14) & 0x3FFF, bytes.getChar(at + 16) & 0x3FFF);
-            } else if (has(at, "VP8L")) {
-                PictureFile.requireSize((bytes.getInt(at + 9) & 0x3FFF) + 1, (bytes.getInt(at + 9) >> 14 & 0x3FFF) + 1);
-            } else if (has(at, "EXIF") && exif == 0) {
-                exif = at + 8;
-                readExif(exif);
-            }
-        }
-    }
-
-    private void readExif(int start) {
+    void readExif(int start) {
         int at = has(start, "Exif") ? start + 6 : start;
         try {
             ByteBuffer tiff = bytes.slice(at, bytes.limit() - at)
@@ -133,8 +102,16 @@ final class Container {
         }
     }
 
-    private boolean has(int at, String text) {
-        return at + text.length() <= bytes.limit()
-                && text.equals(new String(bytes.array(), at, text.length(), StandardCharsets.ISO_8859_1));
+    int unsigned(int at) {
+        return bytes.get(at) & 0xFF;
+    }
+
+    boolean has(int at, String text) {
+        return has(bytes.array(), at, text);
+    }
+
+    private static boolean has(byte[] file, int at, String text) {
+        return at + text.length() <= file.length
+                && text.equals(new String(file, at, text.length(), StandardCharsets.ISO_8859_1));
     }
 }

@@ -4,6 +4,7 @@ import java.awt.color.ColorSpace;
 import java.awt.image.BufferedImage;
 import java.awt.image.ColorModel;
 import java.awt.image.IndexColorModel;
+import java.util.Arrays;
 import shoal.bridge.vision.Pixels;
 
 /** Turns a decoded image of any colour model into RGB. Transparent parts become white, so that black ink on them stays visible. */
@@ -12,16 +13,18 @@ final class Flattening {
 
     private Flattening() {}
 
-    static Pixels pixels(BufferedImage image, Orientation orientation) {
+    /** @param left where the image lies on the canvas, which is white around it */
+    static Pixels pixels(BufferedImage image, int left, int top, Orientation orientation) {
         int width = image.getWidth();
-        var rgb = new byte[width * image.getHeight() * Pixels.CHANNELS];
+        var rgb = new byte[orientation.width() * orientation.height() * Pixels.CHANNELS];
+        Arrays.fill(rgb, (byte) FULL);
         var argb = new int[width];
         var samples = new int[width * image.getRaster().getNumBands()];
         for (int y = 0; y < image.getHeight(); y++) {
             readRow(image, y, samples, argb);
             for (int x = 0; x < width; x++) {
                 int alpha = argb[x] >>> 24;
-                int at = orientation.place(x, y) * Pixels.CHANNELS;
+                int at = orientation.place(left + x, top + y) * Pixels.CHANNELS;
                 for (int shift = 16; shift >= 0; shift -= 8) {
                     rgb[at++] = (byte) (((argb[x] >> shift & FULL) * alpha + FULL * (FULL - alpha) + FULL / 2) / FULL);
                 }
@@ -30,7 +33,7 @@ final class Flattening {
         return new Pixels(orientation.width(), orientation.height(), rgb);
     }
 
-    /** Samples are taken as they are. The JDK's conversion would treat grey and CMYK as linear light, and brighten them. */
+    /** Samples are taken as they are. The JDK's conversion would treat grey as linear light, and brighten it. */
     private static void readRow(BufferedImage image, int y, int[] samples, int[] argb) {
         ColorModel model = image.getColorModel();
         int extraBits = model.getComponentSize(0) - Byte.SIZE;
@@ -40,17 +43,11 @@ final class Flattening {
         }
         image.getRaster().getPixels(0, y, argb.length, 1, samples);
         int bands = samples.length / argb.length;
-        int space = model.getColorSpace().getType();
+        boolean isGrey = model.getColorSpace().getType() == ColorSpace.TYPE_GRAY;
         for (int x = 0, at = 0; x < argb.length; x++, at += bands) {
             int pixel = model.hasAlpha() ? samples[at + bands - 1] >> extraBits : FULL;
             for (int colour = 0; colour < Pixels.CHANNELS; colour++) {
-                pixel = pixel << 8
-                        | switch (space) {
-                            case ColorSpace.TYPE_GRAY -> samples[at] >> extraBits;
-                            case ColorSpace.TYPE_CMYK ->
-                                (FULL - samples[at + colour]) * (FULL - samples[at + 3]) / FULL;
-                            default -> samples[at + colour] >> extraBits;
-                        };
+                pixel = pixel << 8 | samples[at + (isGrey ? 0 : colour)] >> extraBits;
             }
             argb[x] = pixel;
         }

@@ -1,10 +1,6 @@
 package shoal.verticles.picture;
 
-import com.twelvemonkeys.imageio.plugins.webp.WebPImageReaderSpi;
-import com.twelvemonkeys.imageio.stream.ByteArrayImageInputStream;
 import java.io.IOException;
-import javax.imageio.ImageIO;
-import javax.imageio.ImageReader;
 import shoal.bridge.vision.Picture;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
@@ -29,19 +25,15 @@ public final class PictureFile {
     private final Container container;
     private final Orientation orientation;
 
-    private interface Reading<T> {
-        T from(ImageReader reader) throws IOException;
-    }
-
     public PictureFile(byte[] bytes) {
         requireBytes(bytes.length);
         this.bytes = bytes;
         try {
-            container = new Container(bytes);
+            container = Container.of(bytes);
         } catch (IndexOutOfBoundsException cutOff) {
             throw damaged(cutOff);
         }
-        orientation = read(reader -> new Orientation(container.orientation(), reader.getWidth(0), reader.getHeight(0)));
+        orientation = new Orientation(container.orientation, container.width, container.height);
         requireSize(width(), height());
     }
 
@@ -52,7 +44,7 @@ public final class PictureFile {
         }
     }
 
-    static void requireSize(int width, int height) {
+    private static void requireSize(int width, int height) {
         if (Math.min(width, height) < 1 || Math.max(width, height) > MAX_SIDE || (long) width * height > MAX_PIXELS) {
             throw new MalformedException("it has " + width + " × " + height + " pixels, allowed are "
                     + MAX_PIXELS / 1_000_000 + " million and 1.." + MAX_SIDE + " a side; scale it down");
@@ -73,23 +65,12 @@ public final class PictureFile {
         return new Picture(Hash256.sha256(bytes), projector.grid(width(), height(), maxTokens));
     }
 
-    /** Its first frame, upright and on white. */
+    /** Its first frame, upright, in sRGB and on white. */
     public Pixels decode() {
-        return read(reader -> Flattening.pixels(reader.read(0), orientation));
-    }
-
-    private <T> T read(Reading<T> reading) {
-        try (var in = new ByteArrayImageInputStream(bytes)) {
-            ImageReader reader = container.format == Container.Format.WEBP
-                    ? new WebPImageReaderSpi().createReaderInstance()
-                    : ImageIO.getImageReadersByFormatName(container.format.name())
-                            .next();
-            try {
-                reader.setInput(in, false, true);
-                return reading.from(reader);
-            } finally {
-                reader.dispose();
-            }
+        try {
+            Pixels pixels = Flattening.pixels(container.decode(), container.left, container.top, orientation);
+            ColourProfile.apply(container.profile(), pixels);
+            return pixels;
         } catch (IOException | RuntimeException failure) { // The decoders throw all kinds on damaged input.
             throw damaged(failure);
         } catch (OutOfMemoryError tooLarge) {

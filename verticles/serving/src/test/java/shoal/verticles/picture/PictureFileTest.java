@@ -45,8 +45,7 @@ class PictureFileTest {
         Pixels pixels = new PictureFile(file(name)).decode();
         assertEquals(expected.path("width").asInt(), pixels.width());
         assertEquals(rgb.length, pixels.rgb().length);
-        // Lossy decoders are free in how they interpolate colour.
-        double tolerance = name.startsWith("lossy") ? 5 : name.endsWith(".jpg") ? 1 : 0;
+        double tolerance = name.endsWith(".jpg") ? 1 : 0; // JPEG decoders are free in how they round.
         for (int i = 0; i < rgb.length; i++) {
             assertEquals(rgb[i] & 0xFF, pixels.rgb()[i] & 0xFF, tolerance, "byte " + i);
         }
