@@ -214,6 +214,8 @@ class HouseTest {
                 "bridge.model.text",
                 "codec.base",
                 "codec.gguf");
+        may("bridge.convert", "codec.wire");
+        may("verticles.hub", "codec.wire");
         may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
 
         // The library stands on the engine alone, and its adapters on its public classes.
@@ -644,10 +646,7 @@ class HouseTest {
                 alone("OpenTelemetry", under("io.opentelemetry"), "verticles.trace"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
-                alone(
-                        "image decoding",
-                        under("com.twelvemonkeys").or(under("javax.imageio")).or(under("java.awt")),
-                        "verticles.picture"),
+                alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.picture"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common"),

@@ -19,6 +19,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Home;
 import shoal.verticles.web.Retries;
 
@@ -75,6 +76,20 @@ public final class ModelResolver {
         return file;
     }
 
+    /** What Ollama's manifest adds to the file that {@link #resolve} gives for a name. The listener is told what cannot be used. */
+    public ModelPreset preset(String name) throws IOException {
+        LibraryModel listed = existing(name) == null ? listed(name) : null;
+        OllamaManifest manifest = listed != null && listed.program().equals(OllamaLibrary.PROGRAM)
+                ? settings.libraries().manifest(name.strip())
+                : null;
+        return manifest == null ? ModelPreset.NONE : manifest.preset(listener::note);
+    }
+
+    /** Whether a name means a file or folder of this machine by its path, perhaps with a type. */
+    public static boolean isPath(String name) throws IOException {
+        return existing(name) != null || !name.contains("://") && isTaggedFolder(name);
+    }
+
     /**
      * Downloads the safetensors that a name points to, and converts nothing.
      *
@@ -88,6 +103,7 @@ public final class ModelResolver {
                 throw new MalformedException("both " + tagged + " and " + type + " are asked for. Give one type.");
             }
             SourceFolder folder = SourceFolder.at(source, path);
+            folder.tellOfAdapter(listener);
             var checkpoint = new Checkpoint(folder.location(), type == null ? tagged : type);
             if (source instanceof HubSnapshot) {
                 folder.fetchCheckpoint(checkpoint.type, output);
@@ -167,6 +183,10 @@ public final class ModelResolver {
             tag = name.substring(colon + 1);
         }
         if (local == null) {
+            if (!name.startsWith("hf.co/")
+                    && settings.libraries().manifest(name.strip()) instanceof OllamaManifest ofOllama) {
+                ofOllama.requireRunnable();
+            }
             HubAddress address = HubAddress.parse(name, settings.endpoint());
             if (address == null) {
                 throw new IOException(

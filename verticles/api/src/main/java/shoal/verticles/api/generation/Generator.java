@@ -43,10 +43,10 @@ public final class Generator {
 
     /** @param translator runs on a worker */
     public ModelRouter.Route route(BiFunction<ObjectNode, Warnings, Translation> translator) {
-        return (request, body, _) -> {
+        return (request, body, model) -> {
             boolean receipt = Fields.flag(body, "receipt");
             return bodies.checked(request, body)
-                    .compose(warnings -> bodies.onWorker(() -> translator.apply(body, warnings))
+                    .compose(warnings -> bodies.onWorker(() -> translator.apply(model.withDefaults(body), warnings))
                             .compose(wanted -> generate(request, wanted, warnings, receipt)));
         };
     }

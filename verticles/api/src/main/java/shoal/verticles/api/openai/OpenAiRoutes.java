@@ -23,12 +23,17 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
                         sharing.fetch(body).compose(_ -> respond.answer(request, body, model))));
         router.get(ResponseSharing.PATH + ":id").handler(sharing::tell);
         router.get("/v1/models").handler(this::listModels);
-        router.get("/v1/models/:id")
-                .handler(request -> models.find(request, request.pathParam("id"))
-                        .onFailure(request::fail)
-                        .onSuccess(model -> Replies.write(request, 200, model.toJson())));
+        router.get("/v1/models/:id").handler(this::showModel);
+        router.getWithRegex("/v1/models/(?<id>.+)")
+                .handler(this::showModel); // Not every client encodes the slashes of a name.
         router.get("/v1/shoal/streams/:id").handler(generator::resume);
         generator.inheritStreams(CompletionRequest::inherited);
+    }
+
+    private void showModel(RoutingContext request) {
+        models.find(request, request.pathParam("id"))
+                .onFailure(request::fail)
+                .onSuccess(model -> Replies.write(request, 200, model.toJson()));
     }
 
     private void listModels(RoutingContext request) {
