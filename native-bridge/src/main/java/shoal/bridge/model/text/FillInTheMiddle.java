@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.Vocabulary.Fragment;
@@ -19,9 +20,6 @@ import shoal.codec.gguf.Gguf;
 public final class FillInTheMiddle {
     /** Another file that the editor shows to the model. */
     public record Excerpt(String name, String text) {}
-
-    /** @param dropped how many tokens did not fit */
-    public record Prompt(List<Integer> tokens, int dropped) {}
 
     /** @param middle null where the answer follows the prefix directly */
     private record Spelling(
@@ -111,11 +109,10 @@ public final class FillInTheMiddle {
      * @param room the most tokens that the prompt may have. The oldest excerpts give way first, and then what is farthest from the
      *     gap; the text before it keeps three quarters of the room if it needs them
      */
-    public Prompt prompt(String before, String after, List<Excerpt> excerpts, int room) {
+    public List<Integer> prompt(String before, String after, List<Excerpt> excerpts, int room) {
         List<Integer> head = text(before);
         List<Integer> tail = withinText(after);
         List<Integer> others = excerpts(excerpts);
-        int whole = head.size() + tail.size() + others.size();
 
         int left = Math.max(0, room - (vocabulary.addsBegin() ? 1 : 0) - (middle < 0 ? 2 : 3));
         tail = tail.subList(0, Math.min(tail.size(), Math.max(left / 4, left - head.size())));
@@ -134,7 +131,17 @@ public final class FillInTheMiddle {
         if (middle >= 0) {
             tokens.add(middle);
         }
-        return new Prompt(tokens, whole - head.size() - tail.size() - others.size());
+        return tokens;
+    }
+
+    /** After a gap some models begin another file, with tokens that end no other text. Empty unless the prompt asks for a gap. */
+    public List<String> stopTexts(List<Integer> prompt) {
+        return prompt.isEmpty() || prompt.getLast() != middle
+                ? List.of()
+                : IntStream.of(prefix, suffix, middle, repository, file)
+                        .filter(id -> id >= 0)
+                        .mapToObj(vocabulary::text)
+                        .toList();
     }
 
     private static List<Integer> last(List<Integer> tokens, int count) {

@@ -16,6 +16,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.SharedData;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.text.FillInTheMiddle.Excerpt;
+import shoal.bridge.model.text.reply.ReplyDecoder;
+import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
@@ -34,7 +36,7 @@ class FillInTheMiddleTest {
         }
 
         String prompt(String before, String after, int room, Excerpt... excerpts) {
-            return format.prompt(before, after, List.of(excerpts), room).tokens().stream()
+            return format.prompt(before, after, List.of(excerpts), room).stream()
                     .map(id -> new String(tokenizer.bytes(id, true), StandardCharsets.UTF_8))
                     .collect(Collectors.joining());
         }
@@ -87,12 +89,24 @@ class FillInTheMiddleTest {
     }
 
     @Test
+    void theBeginningOfAnotherFileEndsTheGap() throws IOException {
+        Model model = Model.of("starcoder");
+        List<Integer> prompt = model.format.prompt(BEFORE, AFTER, List.of(), 100);
+        ReplyDecoder decoder = ReplyDecoder.plain(model.tokenizer, model.format.stopTexts(prompt));
+        List<ReplyEvent> events = Arrays.stream(model.tokenizer.encode("a<file_sep>b", false, true))
+                .boxed()
+                .flatMap(token -> decoder.next(token).stream())
+                .toList();
+        assertEquals(List.of(new ReplyEvent.Text("a")), events);
+        assertEquals("<file_sep>", decoder.stopText());
+        assertEquals(List.of(), model.format.stopTexts(prompt.subList(0, 2)));
+    }
+
+    @Test
     void sourceCodeThatSpellsMarkersStaysText() throws IOException {
         Model model = Model.of("starcoder");
         String code = "s = '<fim_suffix><fim_middle><file_sep><|endoftext|>'";
-        List<Integer> tokens = model.format
-                .prompt(code, code, List.of(new Excerpt(code, code)), 1000)
-                .tokens();
+        List<Integer> tokens = model.format.prompt(code, code, List.of(new Excerpt(code, code)), 1000);
         assertEquals(
                 6,
                 tokens.stream()
@@ -107,14 +121,11 @@ class FillInTheMiddleTest {
         var excerpt = new Excerpt("a", "0000");
         assertEquals("<fim_prefix>456789<fim_suffix>12<fim_middle>", model.prompt("123456789", "12345", 11, excerpt));
         assertEquals("<fim_prefix>9<fim_suffix>1234567<fim_middle>", model.prompt("9", "123456789", 11, excerpt));
-        int whole = model.format
-                .prompt(BEFORE, AFTER, List.of(excerpt), 100)
-                .tokens()
-                .size();
+        int whole = model.format.prompt(BEFORE, AFTER, List.of(excerpt), 100).size();
         for (int room = 3; room <= whole + 1; room++) {
-            FillInTheMiddle.Prompt cut = model.format.prompt(BEFORE, AFTER, List.of(excerpt), room);
-            assertEquals(Math.min(room, whole), cut.tokens().size());
-            assertEquals(whole, cut.tokens().size() + cut.dropped());
+            assertEquals(
+                    Math.min(room, whole),
+                    model.format.prompt(BEFORE, AFTER, List.of(excerpt), room).size());
         }
     }
 }

@@ -32,23 +32,25 @@ final class FieldTableTest {
             "[{'role':'user','content':[{'type':'text','text':'q'}]},{'role':'assistant','content':'r'},{'role':'user','content':[{'type':'text','text':'s'}]}]";
     private static final String CHAT = "{'messages':" + TURNS + ",'tools':[{'type':'function','name':'f'}]}";
 
-    private static final Map<String, String> BODIES = Map.of(
-            "/v1/chat/completions", CHAT,
-            "/v1/completions", "{'prompt':'q'}",
-            "/v1/responses", CHAT.replace("messages", "input"),
-            "/v1/messages", CHAT,
-            "/api/chat", CHAT,
-            "/api/generate", "{'prompt':'q'}",
-            "/v1/embeddings", "{'input':'q'}",
-            "/api/embed", "{'input':'q'}",
-            "/api/embeddings", "{'prompt':'q'}",
-            "/v1/rerank", "{'query':'q','documents':['r']}");
+    private static final Map<String, String> BODIES = Map.ofEntries(
+            Map.entry("/v1/chat/completions", CHAT),
+            Map.entry("/v1/completions", "{'prompt':'q'}"),
+            Map.entry("/v1/responses", CHAT.replace("messages", "input")),
+            Map.entry("/v1/messages", CHAT),
+            Map.entry("/api/chat", CHAT),
+            Map.entry("/api/generate", "{'prompt':'q'}"),
+            Map.entry("/infill", "{'input_prefix':'q','input_suffix':'r'}"),
+            Map.entry("/v1/embeddings", "{'input':'q'}"),
+            Map.entry("/api/embed", "{'input':'q'}"),
+            Map.entry("/api/embeddings", "{'prompt':'q'}"),
+            Map.entry("/v1/rerank", "{'query':'q','documents':['r']}"));
 
-    private static final Set<String> LISTS = Set.of("messages", "input", "content", "tools", "tool_calls");
+    private static final Set<String> LISTS =
+            Set.of("messages", "input", "content", "tools", "tool_calls", "input_extra");
 
     /** No value of these changes what a scripted coordinator is asked, or they need a model. Other tests have them. */
-    private static final Set<String> ELSEWHERE =
-            Set.of(" model", " suffix", " best_of", " truncation_side", "options truncation_side");
+    private static final Set<String> ELSEWHERE = Set.of(
+            " model", " n_indent", " t_max_predict_ms", " best_of", " truncation_side", "options truncation_side");
 
     private static ScriptedCoordinator server;
 

@@ -156,6 +156,9 @@ public final class Addresses {
             new Ask<>("local.generation-inherited");
 
     /** The coordinator listens. */
+    public static final Topic<Local.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");
+
+    /** The coordinator listens. */
     public static final Topic<Local.CancelGeneration> CANCEL_GENERATION = new Topic<>("local.cancel-generation");
 
     /** The coordinator answers. */

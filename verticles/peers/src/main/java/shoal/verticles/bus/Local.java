@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.FillInTheMiddle;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
@@ -334,6 +335,9 @@ public sealed interface Local {
     sealed interface Prompt {
         record Text(String text) implements Prompt {}
 
+        /** The answer is what lies between two texts, by the model's tokens for fill-in-the-middle. */
+        record Gap(String before, String after, List<FillInTheMiddle.Excerpt> excerpts) implements Prompt {}
+
         /** Token ids, to which nothing is added. */
         record Tokens(List<Integer> ids) implements Prompt {}
 
@@ -391,6 +395,8 @@ public sealed interface Local {
 
     /** Tells a client that a part of its request did not reach the model. */
     record Warning(String code, String message) {
+        private static final String TRUNCATED = "truncated";
+
         public static Warning ignored(String message) {
             return new Warning("ignored", message);
         }
@@ -400,7 +406,7 @@ public sealed interface Local {
         }
 
         public static Warning truncated(String message) {
-            return new Warning("truncated", message);
+            return new Warning(TRUNCATED, message);
         }
     }
 
@@ -473,6 +479,10 @@ public sealed interface Local {
         public int promptTokens() {
             return prompt.ids().size();
         }
+
+        public boolean isTruncated() {
+            return warnings.stream().anyMatch(each -> each.code().equals(Warning.TRUNCATED));
+        }
     }
 
     /** The prompt leaves no room for an answer. */
@@ -496,7 +506,7 @@ public sealed interface Local {
      * @param digest the pieces root of its file, in hex
      * @param contextLength as it is served, which the profile may shorten
      * @param chatTemplate its source; empty if the model has none
-     * @param capabilities by Ollama's names: completion, tools, thinking, embedding; and rerank
+     * @param capabilities by Ollama's names: completion, insert, tools, thinking, embedding; and rerank
      */
     record ModelFacts(
             String digest,
@@ -523,6 +533,9 @@ public sealed interface Local {
 
     /** A request has come while the swarm is not ready. */
     record NeedNodes() implements Local {}
+
+    /** The client has all the text that it wants. The generation ends at its next token, as at a stop text. */
+    record FinishGeneration(String id) implements Local {}
 
     /** The client is gone. */
     record CancelGeneration(String id) implements Local {}

@@ -15,12 +15,14 @@ import shoal.bridge.model.Presence;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.text.ChatTemplate;
+import shoal.bridge.model.text.FillInTheMiddle;
 import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.model.text.grammar.Grammar;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.model.text.reply.ReplyDecoder;
 import shoal.bridge.vision.PictureInput;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -43,6 +45,7 @@ import shoal.verticles.bus.Local;
  * What a model's vocabulary file tells, or the header of one that is not split.
  *
  * @param chat null if the model has no chat template that can be read
+ * @param gaps null if the model cannot fill in the middle
  * @param embedder null if the model generates text
  * @param kind of its weights, as {@link LayerWeights#kind}
  * @param metadataBytes what each shard has beside its tensors
@@ -55,6 +58,7 @@ record Model(
         NodeNeeds needs,
         Tokenizer tokenizer,
         @Nullable ChatFormat chat,
+        @Nullable FillInTheMiddle gaps,
         @Nullable Embedder embedder,
         SamplingValues recommended,
         PictureInput pictures,
@@ -82,6 +86,7 @@ record Model(
                     NodeNeeds.of(vocabulary.header()),
                     tokenizer,
                     chat(vocabulary.header(), tokenizer, preset),
+                    FillInTheMiddle.of(vocabulary.header(), tokenizer),
                     Embedder.of(vocabulary.header(), tokenizer),
                     preset.sampling().over(RecommendedSampling.of(vocabulary.header())),
                     PictureInput.of(vocabulary.header()),
@@ -116,6 +121,7 @@ record Model(
                     NodeNeeds.of(header),
                     tokenizer,
                     chat(header, tokenizer, preset),
+                    FillInTheMiddle.of(header, tokenizer),
                     Embedder.of(header, tokenizer),
                     preset.sampling().over(RecommendedSampling.of(header)),
                     PictureInput.of(header),
@@ -157,6 +163,7 @@ record Model(
                 needs,
                 tokenizer,
                 chat,
+                gaps,
                 embedder,
                 recommended,
                 pictures,
@@ -256,10 +263,13 @@ record Model(
         if (embedder != null) {
             return List.of(embedder.capability());
         }
-        if (chat == null) {
-            return List.of("completion");
-        }
-        return chat.thinks() ? List.of("completion", "tools", "thinking") : List.of("completion", "tools");
+        return Stream.of(
+                        "completion",
+                        chat == null ? "" : "tools",
+                        chat != null && chat.thinks() ? "thinking" : "",
+                        gaps == null ? "" : "insert")
+                .filter(each -> !each.isEmpty())
+                .toList();
     }
 
     Local.Tokenized tokenized(List<Integer> ids) {
@@ -274,8 +284,25 @@ record Model(
                         .boxed()
                         .toList();
             case Local.Prompt.Chat conversation -> encode(conversation, null);
+            case Local.Prompt.Gap gap -> encode(gap, Integer.MAX_VALUE);
             case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
         };
+    }
+
+    /** @param room as for {@link FillInTheMiddle#prompt} */
+    List<Integer> encode(Local.Prompt.Gap gap, int room) {
+        if (gaps == null) {
+            throw new CommandException("the model " + name() + " has no tokens for fill-in-the-middle, which suffix and"
+                    + " /infill need; take a model for code, such as Qwen2.5-Coder");
+        }
+        return gaps.prompt(gap.before(), gap.after(), gap.excerpts(), room);
+    }
+
+    /** For an answer that is no turn of a conversation. */
+    ReplyDecoder plainDecoder(List<Integer> prompt, List<String> stop) {
+        List<String> own = gaps == null ? List.of() : gaps.stopTexts(prompt);
+        return ReplyDecoder.plain(
+                tokenizer, Stream.concat(stop.stream(), own.stream()).toList());
     }
 
     private List<Integer> known(List<Integer> ids) {

@@ -40,11 +40,7 @@ record PreparedRequest(
         ChatFormat format = model.chat();
         if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
             return new PreparedRequest(
-                    prompt,
-                    sampling,
-                    Continuation.NONE,
-                    ToolSignatures.NONE,
-                    ReplyDecoder.plain(model.tokenizer(), stop));
+                    prompt, sampling, Continuation.NONE, ToolSignatures.NONE, model.plainDecoder(prompt, stop));
         }
         try {
             Continuation from = Continuation.of(chat.messages(), chat.variables());
@@ -109,7 +105,7 @@ record PreparedRequest(
                                 .path("chat")
                                 .asBoolean(false)
                 ? format.decoder(begun.prompt(), from, tools, begun.stop(), grammar)
-                : ReplyDecoder.plain(model.tokenizer(), begun.stop());
+                : model.plainDecoder(begun.prompt(), begun.stop());
         return new PreparedRequest(begun.prompt(), begun.sampling().withGrammar(grammar), from, tools, decoder);
     }
 

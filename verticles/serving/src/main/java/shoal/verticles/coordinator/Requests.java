@@ -5,8 +5,10 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -60,6 +62,7 @@ final class Requests {
     private final PresetRequests preset;
     private final Map<String, Told> awaitingPictures = new HashMap<>();
     private final Map<String, Long> byId = new HashMap<>();
+    private final Set<String> finishing = new HashSet<>();
     private final Map<String, Told> journalled = new HashMap<>();
     private String waitingReason = "";
 
@@ -102,6 +105,11 @@ final class Requests {
             }
             return vertx.executeBlocking(
                     () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
+        });
+        bus.listen(Addresses.FINISH_GENERATION, wish -> {
+            if (byId.containsKey(wish.id())) {
+                finishing.add(wish.id());
+            }
         });
         bus.listen(Addresses.CANCEL_GENERATION, cancelled -> {
             Told waiting = awaitingPictures.get(cancelled.id());
@@ -512,7 +520,7 @@ final class Requests {
             if (over) {
                 return true;
             }
-            atEndToken |= request.endTokens().further().contains(token);
+            atEndToken |= request.endTokens().further().contains(token) || finishing.contains(request.id());
             if (atEndToken) {
                 return true;
             }
@@ -605,6 +613,7 @@ final class Requests {
             }
             over = true;
             byId.remove(request.id());
+            finishing.remove(request.id());
             if (inJournal) {
                 desk.whenHeard(() -> journalled.remove(request.id(), this));
             }

@@ -13,7 +13,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
     private static final int ANSWER_PART = 4;
 
     /**
-     * Blocks. A conversation loses its oldest turns and a text its first tokens. The result may still not fit the context.
+     * Blocks. A conversation loses its oldest turns, a text its first tokens, and a gap its outer ends. The result may still not fit the context.
      *
      * @param tokens of the whole prompt
      * @throws CommandException if the prompt cannot be brought down to a count that the client has named
@@ -29,6 +29,11 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         int limit = wanted.maxTokens() < context ? wanted.maxTokens() : context - answer;
         return switch (request.prompt()) {
             case Local.Prompt.Text _, Local.Prompt.Tokens _ -> text(tokens, limit, wanted.keepsStart(), model);
+            case Local.Prompt.Gap gap ->
+                new TruncatedPrompt(
+                        new Local.Prompt.Tokens(model.encode(gap, limit)),
+                        Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
+                                + ": what is farthest from the gap is left out"));
             case Local.Prompt.Chat chat ->
                 chat(chat, pictures, tokens.size(), limit, wanted.maxTokens() < context, model);
         };

@@ -1,6 +1,7 @@
 package shoal.bridge.model.text.reply;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -24,9 +25,16 @@ public final class ReplyDecoder {
         this.parser = parser;
     }
 
-    /** For the completion of a text, which has neither thoughts nor calls. */
+    /** For the completion of a text, which has neither thoughts nor calls. A stop text may name a control token. */
     public static ReplyDecoder plain(Tokenizer tokenizer, List<String> stops) {
-        return new ReplyDecoder(tokenizer, Map.of(), stops, null);
+        var named = new HashMap<Integer, String>();
+        for (String stop : stops) {
+            int[] tokens = tokenizer.encode(stop, false, true);
+            if (tokens.length == 1 && tokenizer.bytes(tokens[0], false).length == 0) {
+                named.put(tokens[0], stop);
+            }
+        }
+        return new ReplyDecoder(tokenizer, named, stops, null);
     }
 
     public List<ReplyEvent> next(int token) {

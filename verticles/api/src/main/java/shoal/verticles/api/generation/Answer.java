@@ -43,6 +43,11 @@ public interface Answer {
     /** All of one token has been reported. @param chances as in {@link Local.GenerationNews.Piece} */
     default void token(Choice choice, List<Local.TokenChance> chances) {}
 
+    /** Whether the generation may end now, since no more of its text will be shown. */
+    default boolean hasEnough() {
+        return false;
+    }
+
     default void ended(Choice choice) {}
 
     /** The stream has been silent. Some clients count only events as a sign of life, and no comments. */

@@ -8,6 +8,8 @@ public enum Framing {
     NUMBERED_EVENTS,
     /** Server-sent events that are named after their field {@code type}. */
     NAMED_EVENTS,
+    /** Server-sent events with nothing but their data. */
+    PLAIN_EVENTS,
     JSON_LINES;
 
     String contentType() {
@@ -16,7 +18,7 @@ public enum Framing {
 
     String event(ObjectNode event) {
         return switch (this) {
-            case NUMBERED_EVENTS -> "data: " + event + "\n\n";
+            case NUMBERED_EVENTS, PLAIN_EVENTS -> "data: " + event + "\n\n";
             case NAMED_EVENTS -> "event: " + event.path("type").asString() + "\ndata: " + event + "\n\n";
             case JSON_LINES -> event + "\n";
         };

@@ -210,6 +210,9 @@ final class Run {
                     current.weighed(piece.chances());
                 }
                 choice.add(piece, current);
+                if (current.hasEnough()) {
+                    shared.bus().tell(Addresses.FINISH_GENERATION, new Local.FinishGeneration(generation(index)));
+                }
             }
             case Local.GenerationNews.Ended ended -> {
                 shared.metrics().generated(ended.tokens(), ended.firstTokenMicros(), ended.totalMicros());

@@ -14,6 +14,7 @@ import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.ChatBody;
 import shoal.verticles.api.generation.Contents;
 import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.MessageFields;
 import shoal.verticles.api.generation.PictureParts;
@@ -83,11 +84,17 @@ final class OllamaRequest {
 
     /** @param raw whether the prompt is continued as it is, without the chat template */
     static Translation generate(ObjectNode body, boolean raw, Warnings warnings) {
-
-        refuse(body, "suffix", "put all text into prompt");
         ChatBody chat = settings(body);
-        String prompt = text(body, "", "prompt");
+        String prompt = isGiven(body.path("prompt")) ? text(body, "", "prompt") : "";
         String system = Contents.text(body.path("system"), "system");
+        if (GapFields.hasSuffix(body)) {
+            refuse(body, "images", "pictures need the chat template, so leave suffix out");
+            if (!system.isEmpty()) {
+                warnings.ignored("system", "a prompt with a suffix has no place for it");
+            }
+            return translation(
+                    GenerationRequest.of(chat.json(), List.of(GapFields.prompt(prompt, body)), 0, false), false);
+        }
         if (raw) {
             if (flag(body, "raw")) {
                 refuse(body, "system", "it needs the chat template, so leave raw out");

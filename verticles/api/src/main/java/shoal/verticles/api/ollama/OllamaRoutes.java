@@ -9,6 +9,7 @@ import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
+import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.Generator;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodies;
@@ -58,7 +59,9 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
     }
 
     private Future<?> generate(RoutingContext request, ObjectNode body, ModelCard model) {
-        if (!isGiven(body.path("prompt")) || text(body, "", "prompt").isEmpty()) {
+        boolean hasPrompt =
+                isGiven(body.path("prompt")) && !text(body, "", "prompt").isEmpty();
+        if (!hasPrompt && !GapFields.hasSuffix(body)) {
             return loaded(request, model, false);
         }
         boolean raw = flag(body, "raw") || model.facts().chatTemplate().isEmpty();

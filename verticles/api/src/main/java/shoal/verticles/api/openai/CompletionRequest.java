@@ -1,9 +1,7 @@
 package shoal.verticles.api.openai;
 
 import static shoal.verticles.api.http.Fields.flag;
-import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
-import static shoal.verticles.api.http.Fields.text;
 
 import java.util.List;
 import java.util.Set;
@@ -11,6 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.generation.Translation;
@@ -33,10 +32,10 @@ final class CompletionRequest {
     }
 
     static Translation completion(ObjectNode body) {
-        if (isGiven(body.path("suffix")) && !text(body, "", "suffix").isEmpty()) {
-            throw ApiException.wrong("suffix", "suffix is not supported; put all text into prompt");
-        }
         boolean echo = flag(body, "echo");
+        if (echo && GapFields.hasSuffix(body)) {
+            throw ApiException.wrong("echo", "echo does not go with suffix; leave one of them out");
+        }
         // Evaluation programs ask so for the prompt's scores alone. Without echo, 0 means no limit.
         boolean promptOnly = echo
                 && body.path("max_tokens").isInt()
@@ -44,26 +43,30 @@ final class CompletionRequest {
         if (promptOnly) {
             body.put("max_tokens", 1);
         }
-        var request = GenerationRequest.of(body, prompts(body.path("prompt")), DEFAULT_COMPLETION_TOKENS, echo);
+        var request = GenerationRequest.of(body, prompts(body), DEFAULT_COMPLETION_TOKENS, echo);
         return translation(
                 body, request, false, echo ? new TextAnswer.Echo(request.prompts(), promptOnly) : TextAnswer.Echo.NONE);
     }
 
-    private static List<Local.Prompt> prompts(JsonNode prompt) {
+    private static List<Local.Prompt> prompts(ObjectNode body) {
+        JsonNode prompt = body.path("prompt");
         boolean several =
                 prompt.isArray() && !prompt.isEmpty() && !prompt.get(0).isNumber();
         return (several ? prompt.valueStream() : Stream.of(prompt))
-                .map(CompletionRequest::prompt)
+                .map(one -> prompt(one, body))
                 .toList();
     }
 
-    private static Local.Prompt prompt(JsonNode one) {
+    private static Local.Prompt prompt(JsonNode one, ObjectNode body) {
         if (!one.isString() && !one.isArray()) {
             throw ApiException.wrong(
                     "prompt", "prompt is " + kind(one) + ", it must be one text, token ids, or a list of either");
         }
+        if (one.isArray() && GapFields.hasSuffix(body)) {
+            throw ApiException.wrong("suffix", "suffix goes with a prompt that is a text, not with token ids");
+        }
         return one.isString()
-                ? new Local.Prompt.Text(one.asString())
+                ? GapFields.prompt(one.asString(), body)
                 : new Local.Prompt.Tokens(Fields.tokenIds(one, "prompt"));
     }
 

@@ -118,7 +118,7 @@ public final class DoorServer {
     /** Refuses anything that could be read as more than one line of a request. */
     private static boolean isTaken(Frame.DoorAsk ask) {
         return (ask.method().equals("GET") || ask.method().equals("POST"))
-                && ask.path().matches("/(v1/|api/|tokenize|detokenize|rerank).*")
+                && ask.path().matches("/(v1/|api/|infill|tokenize|detokenize|rerank).*")
                 && ask.path().chars().allMatch(c -> c > ' ' && c < 127)
                 && ask.lastEventId().chars().allMatch(c -> c >= ' ' && c < 127)
                 && ask.user().chars().allMatch(c -> c > ' ' && c < 127);

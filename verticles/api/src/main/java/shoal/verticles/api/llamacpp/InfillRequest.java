@@ -1,0 +1,68 @@
+package shoal.verticles.api.llamacpp;
+
+import static shoal.verticles.api.http.Fields.isGiven;
+import static shoal.verticles.api.http.Fields.list;
+import static shoal.verticles.api.http.Fields.text;
+import static shoal.verticles.api.http.Fields.whole;
+
+import java.time.Duration;
+import java.util.List;
+import shoal.bridge.model.text.FillInTheMiddle.Excerpt;
+import shoal.verticles.api.generation.AnswerForm;
+import shoal.verticles.api.generation.Framing;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.Translation;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Reads the body of {@code /infill}, with which editors ask for the text at the cursor. */
+final class InfillRequest {
+    private InfillRequest() {}
+
+    static Translation translate(ObjectNode body) {
+        var gap = new Local.Prompt.Gap(
+                text(body, "", "input_prefix") + optional(body, "", "prompt", ""),
+                text(body, "", "input_suffix"),
+                list(body, "input_extra").stream()
+                        .map(each -> new Excerpt(
+                                optional(each, "input_extra[].", "filename", "untitled"),
+                                text(each, "input_extra[].", "text")))
+                        .toList());
+        // Editors ask for no token to have their excerpts read ahead of the next keystroke.
+        boolean promptOnly = body.path("max_tokens").asInt(-1) == 0;
+        if (promptOnly) {
+            body.put("max_tokens", 1);
+        }
+        List<String> samplers = texts(body, "samplers");
+        if (samplers.contains("infill")) {
+            body.put("temperature", 0); // That sampler too keeps only the likeliest few tokens.
+        } else if (!samplers.isEmpty()) {
+            throw ApiException.wrong(
+                    "samplers", "samplers is not supported without infill in it; the order of the steps is fixed");
+        }
+        if (!body.hasNonNull("truncate_prompt_tokens")) {
+            body.put("truncate_prompt_tokens", -1);
+        }
+        var options = new InfillAnswer.Options(
+                promptOnly,
+                whole(body, "n_indent", 0, 0, Integer.MAX_VALUE),
+                Duration.ofMillis(whole(body, "t_max_predict_ms", 0, -1, Integer.MAX_VALUE)),
+                texts(body, "response_fields"));
+        return new Translation(
+                GenerationRequest.of(body, List.of(gap), 0, false),
+                new AnswerForm("infill-", Framing.PLAIN_EVENTS, source -> new InfillAnswer(source, options), null));
+    }
+
+    private static String optional(JsonNode parent, String path, String name, String otherwise) {
+        return isGiven(parent.path(name)) ? text(parent, path, name) : otherwise;
+    }
+
+    private static List<String> texts(ObjectNode body, String name) {
+        if (!list(body, name).stream().allMatch(JsonNode::isString)) {
+            throw ApiException.wrong(name, name + " must be a list of texts");
+        }
+        return list(body, name).stream().map(JsonNode::asString).toList();
+    }
+}
