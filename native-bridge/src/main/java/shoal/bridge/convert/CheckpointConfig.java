@@ -40,7 +40,8 @@ record CheckpointConfig(
 
         var keys = ArchitectureKeys.ofModel(family.architecture());
         var metadata = keys.metadata();
-        var shape = DecoderShape.read(text, text.get("intermediate_size"));
+        boolean isGranite4 = family.has(CheckpointFamily.Trait.GRANITE_4);
+        var shape = DecoderShape.read(text, text.get(isGranite4 ? "shared_intermediate_size" : "intermediate_size"));
         int headSize = shape.headSize();
         var rope = new RopeConfig(text);
         shape.writeTo(keys, Math.min(rope.contextLength(), exactContext(text, shape.layers())));
@@ -48,7 +49,9 @@ record CheckpointConfig(
         keys.putInt("rope.dimension_count", headSize);
         rope.writeTo(keys);
         if (family.has(CheckpointFamily.Trait.GRANITE_MIXTURE)) {
-            GraniteMixture.writeTo(keys, text);
+            GraniteParts.writeMixture(keys, text);
+        } else if (isGranite4) {
+            GraniteParts.writeDense(keys, text);
         }
         if (text.get("final_logit_softcapping").isPresent()) {
             keys.putFloat(

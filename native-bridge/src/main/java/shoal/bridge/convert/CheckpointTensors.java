@@ -164,18 +164,21 @@ final class CheckpointTensors implements ModelWriter.Source {
                         new Order(rows * columns, run -> run)));
     }
 
-    /** Two stacks of (experts, rows, columns), from one in which each expert has the rows of the first and then those of the second. */
-    void claimHalves(List<String> to, String from, long experts, long rows, long columns) {
-        Safetensors.Tensor stored = take(from, experts, 2 * rows, columns);
+    /** Two matrices, from one with the rows of the first and then those of the second. @param experts their count for stacks of such, or empty */
+    void claimHalves(List<String> to, String from, List<Long> experts, long rows, long columns) {
+        List<Long> shape =
+                Stream.concat(experts.stream(), Stream.of(rows, columns)).toList();
+        Safetensors.Tensor stored = take(
+                from,
+                Stream.concat(experts.stream(), Stream.of(2 * rows, columns))
+                        .mapToLong(Long::longValue)
+                        .toArray());
         for (String name : to) {
             int half = to.indexOf(name);
             mappings.put(
                     name,
                     new Mapping(
-                            List.of(stored),
-                            List.of(experts, rows, columns),
-                            Transform.NONE,
-                            new Order(rows * columns, run -> 2 * run + half)));
+                            List.of(stored), shape, Transform.NONE, new Order(rows * columns, run -> 2 * run + half)));
         }
     }
 

@@ -64,7 +64,9 @@ record DecoderCheckpoint(CheckpointFolder folder, CheckpointConfig config) imple
         tensors.claimLinear(to + "attn_v", from + "self_attn.v_proj", Transform.NONE, keys, hidden, qkvBias);
         tensors.claimLinear(to + "attn_output", from + "self_attn.o_proj", Transform.NONE, hidden, queries, outputBias);
         if (family.has(Trait.GRANITE_MIXTURE)) {
-            GraniteMixture.claim(tensors, to, from, model);
+            GraniteParts.claimMixture(tensors, to, from, model);
+        } else if (family.has(Trait.GRANITE_4)) {
+            GraniteParts.claimDense(tensors, to, from, model);
         } else {
             tensors.claimLinear(
                     to + "ffn_gate", from + "mlp.gate_proj", Transform.NONE, model.feedForward(), hidden, mlpBias);

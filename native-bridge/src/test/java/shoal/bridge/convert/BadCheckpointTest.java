@@ -88,6 +88,20 @@ class BadCheckpointTest {
                 assertThrows(MalformedException.class, () -> ModelConverter.weightFiles(checkpoint.folder, names)));
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            'layer_types': ['attention', 'mamba']                | without an H
+            'layer_types': ['attention']                         | num_local_experts is 4
+            'layer_types': ['attention'], 'num_local_experts': 0 | only rope
+            """)
+    void granite4IsRefusedWhereItIsNoPlainDecoder(String members, String cause) throws IOException {
+        checkpoint = new TinyCheckpoint(temp, "granitemoe");
+        checkpoint.set(
+                "config.json",
+                "'architectures': ['GraniteMoeHybridForCausalLM'], 'shared_intermediate_size': 96, " + members);
+        assertRefused(cause);
+    }
+
     @Test
     void unknownAndMissingTokenizers() throws IOException {
         checkpoint.write(

@@ -72,7 +72,8 @@ public final class Architectures {
                 Qwen2Architecture.QWEN2,
                 Qwen3Architecture.QWEN3,
                 Gemma3Architecture.GEMMA3,
-                GraniteArchitecture.MIXTURE);
+                GraniteArchitecture.MIXTURE,
+                GraniteArchitecture.DENSE_4);
     }
 
     /** What {@code general.architecture} may be. */

@@ -43,7 +43,9 @@ public record CheckpointFamily(
         /** The checkpoint stores each norm weight minus one. */
         ZERO_CENTRED_NORMS,
         /** Granite's factors, and its experts in place of the feed-forward block. */
-        GRANITE_MIXTURE
+        GRANITE_MIXTURE,
+        /** Granite's factors, and the shared expert of a mixture that has no others as the feed-forward block. */
+        GRANITE_4
     }
 
     /**

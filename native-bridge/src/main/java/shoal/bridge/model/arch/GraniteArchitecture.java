@@ -38,6 +38,16 @@ record GraniteArchitecture(String name) implements Architecture {
                     1),
             null);
 
+    static final CheckpointFamily DENSE_4 = new CheckpointFamily(
+            "Granite 4 without Mamba",
+            "granite",
+            Map.of("granitemoehybrid", "GraniteMoeHybridForCausalLM"),
+            "silu",
+            CheckpointFamily.PRE_NORMS,
+            Set.of(CheckpointFamily.Trait.INTERLEAVED_ROPE, CheckpointFamily.Trait.GRANITE_4),
+            MIXTURE.defaults(),
+            null);
+
     @Override
     public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.NEIGHBOURS);

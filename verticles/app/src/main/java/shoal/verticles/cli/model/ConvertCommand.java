@@ -26,7 +26,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** Converts a safetensors checkpoint to a GGUF file. */
 @Command(
         name = "convert",
-        description = "Convert a safetensors model (Llama, Mistral, Qwen, Gemma, Granite 3 MoE, BERT) to a GGUF file.",
+        description = "Convert a safetensors model (Llama, Mistral, Qwen, Gemma, Granite, BERT) to a GGUF file.",
         mixinStandardHelpOptions = true)
 public final class ConvertCommand implements Callable<Integer> {
     @Parameters(
