@@ -85,7 +85,9 @@ class FuzzTest {
             List<String> lines = Files.readAllLines(log, StandardCharsets.ISO_8859_1);
             String end = String.join("\n", lines.subList(Math.max(0, lines.size() - 100), lines.size()));
             assertTrue(ended && fuzzer.exitValue() == 0, "the input and the log are in " + folder + "\n" + end);
-            assertTrue(end.matches("(?s).*DONE +cov: \\d{3}.*"), "the parsers were not reached\n" + end);
+            assertTrue(
+                    lines.stream().anyMatch(line -> line.matches("(?s).*DONE +cov: \\d{3}.*")),
+                    "the parsers were not reached\n" + end);
             lines.stream()
                     .filter(line -> line.contains("\tDONE") || line.startsWith("checksum"))
                     .forEach(line -> System.out.println(targets + " " + line));
