@@ -81,6 +81,7 @@ final class ClientFormsTest {
         {'type':'document','source':{'type':'base64','media_type':'text/csv','data':'YSxi'}}             | a,b
         {'type':'file','file':{'filename':'a.txt','file_data':'data:text/plain;base64,77u/w6k='}}        | a.txt⏎é
         {'type':'input_file','file_data':'data:application/octet-stream;base64,YSxi'}                    | a,b
+        {'type':'input_file','file_data':'//7pAA=='}                                                     | é
         {'type':'resource','resource':{'uri':'file:///a','text':'b'}}                                    | file:///a⏎b
         {'type':'mcp_tool_result','content':[{'type':'text','text':'a'}]}                                | a
         {'type':'bash_code_execution_tool_result','content':{'stdout':'a','stderr':'b','content':[]}}    | a⏎b

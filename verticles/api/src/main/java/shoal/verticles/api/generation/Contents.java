@@ -150,7 +150,8 @@ public final class Contents {
         try {
             String base64 = file.startsWith("data:") ? file.substring(file.indexOf(',') + 1) : file;
             byte[] bytes = Base64.getDecoder().decode(base64.replaceAll("\\s", ""));
-            String text = StandardCharsets.UTF_8
+            int start = bytes.length < 2 ? 0 : ByteBuffer.wrap(bytes).getChar();
+            String text = (start == 0xFEFF || start == 0xFFFE ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
                     .newDecoder()
                     .decode(ByteBuffer.wrap(bytes))
                     .toString();

@@ -4,6 +4,7 @@ import static shoal.verticles.api.http.Fields.flag;
 import static shoal.verticles.api.http.Fields.isGiven;
 import static shoal.verticles.api.http.Fields.kind;
 
+import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -94,7 +95,7 @@ final class GrammarFields {
                 : choices.valueStream()
                         .map(choice -> choice.asString()
                                 .codePoints()
-                                .mapToObj("\\U%08X"::formatted)
+                                .mapToObj(point -> "\\U" + HexFormat.of().toHexDigits(point))
                                 .collect(Collectors.joining("", "\"", "\"")))
                         .collect(Collectors.joining(" | ", "root ::= ", ""));
     }

@@ -166,8 +166,8 @@ public record ToolFields(List<JsonNode> offered, ToolChoice choice) {
                 first(tool.path("description"), known.path("description")).asString(""));
         JsonNode width = first(tool.path("display_width_px"), tool.path("display_width"));
         if (isGiven(width)) {
-            text.append("\nThe screen has %s by %s pixels."
-                    .formatted(width, first(tool.path("display_height_px"), tool.path("display_height"))));
+            JsonNode height = first(tool.path("display_height_px"), tool.path("display_height"));
+            text.append("\nThe screen has " + width + " by " + height + " pixels.");
         }
         if (first(tool.at("/format/definition"), tool.at("/format/grammar/definition")) instanceof JsonNode grammar
                 && grammar.isString()) {
