@@ -1,7 +1,9 @@
 """Holds the server's table of fields against the vendors' own types, so that a newer SDK shows what is new."""
 
 import collections
+import os
 import pathlib
+import re
 import typing
 import unittest
 
@@ -30,6 +32,18 @@ REQUESTS = [
     ("/api/generate", ollama.GenerateRequest),
     ("/api/embed", ollama.EmbedRequest),
     ("/api/embeddings", ollama.EmbeddingsRequest),
+]
+
+# The structs of Ollama's server, which knows more than its SDK.
+STRUCTS = [
+    ("/api/chat", "", "ChatRequest"),
+    ("/api/chat", "messages", "Message"),
+    ("/api/chat", "tools", "Tool"),
+    ("/api/chat", "options", "Options"),
+    ("/api/chat", "options", "Runner"),
+    ("/api/generate", "", "GenerateRequest"),
+    ("/api/embed", "", "EmbedRequest"),
+    ("/api/embeddings", "", "EmbeddingRequest"),
 ]
 
 
@@ -88,6 +102,15 @@ class Fields(unittest.TestCase):
         found = {(route, *entry) for route, request in REQUESTS for entry in names(table[route], "", request)}
         self.assertGreater(len(found), 600)
         self.assertEqual([], sorted(entry for entry in found if entry[2] not in table[entry[0]][entry[1]]))
+
+    def test_the_table_has_every_field_of_ollamas_server(self):
+        table = read_table()
+        source = pathlib.Path(os.environ["OLLAMA_SOURCES"], "api/types.go").read_text(encoding="utf-8")
+        for route, place, struct in STRUCTS:
+            body = re.search(rf"^type {struct} struct {{(.*?)^}}", source, re.MULTILINE | re.DOTALL)[1]
+            fields = set(re.findall(r'`json:"(\w+)', body)) - {"type", "role"}
+            self.assertTrue(fields, struct)
+            self.assertEqual(set(), fields - table[route][place].keys(), struct)
 
 
 if __name__ == "__main__":

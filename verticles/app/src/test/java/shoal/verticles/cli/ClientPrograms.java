@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 public final class ClientPrograms {
     static final Path SOURCES = Program.REPOSITORY.resolve("verticles/app/src/test/clients");
 
+    private static final String OLLAMA_MODULE = "github.com/ollama/ollama@v0.40.4";
     private static final Duration BOUND = Duration.ofMinutes(10);
 
     private ClientPrograms() {}
@@ -51,11 +52,25 @@ public final class ClientPrograms {
                 "requirements.txt");
     }
 
-    private static Path install(Path pins, Path target, String... command) throws IOException, InterruptedException {
+    /** Returns the folder of Ollama's sources, in Go's own cache. */
+    static Path downloadOllama() throws IOException, InterruptedException {
+        assumeInstalled("go");
+        String report = run(new ProcessBuilder("go", "mod", "download", "-json", OLLAMA_MODULE));
+        return Path.of(Program.JSON
+                .readTree(report.substring(report.indexOf('{')))
+                .required("Dir")
+                .asString());
+    }
+
+    private static void assumeInstalled(String program) {
         assumeTrue(
                 Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
-                        .anyMatch(folder -> Files.isExecutable(Path.of(folder, command[0]))),
-                command[0] + " is not installed");
+                        .anyMatch(folder -> Files.isExecutable(Path.of(folder, program))),
+                program + " is not installed");
+    }
+
+    private static Path install(Path pins, Path target, String... command) throws IOException, InterruptedException {
+        assumeInstalled(command[0]);
         Path installed = target.resolve(".installed");
         if (!Files.exists(installed) || Files.mismatch(pins, installed) >= 0) {
             run(new ProcessBuilder(command).directory(pins.getParent().toFile()));

@@ -103,7 +103,11 @@ final class ClientsIT {
 
     @Test
     void theTableOfFieldsHasAllThatTheSdksKnow() throws Exception {
-        var variables = Map.of("PYTHONPATH", ClientPrograms.installPip().toString());
+        var variables = Map.of(
+                "PYTHONPATH",
+                ClientPrograms.installPip().toString(),
+                "OLLAMA_SOURCES",
+                ClientPrograms.downloadOllama().toString());
         String report =
                 ClientPrograms.run(directory, ClientPrograms.SOURCES, variables, List.of("python3", "test_fields.py"));
         assertTrue(report.contains("\nOK"), report);
