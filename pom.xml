@@ -106,6 +106,9 @@
     <!-- Test JVMs side by side; one where tests listen, wait for each other or start processes. -->
     <shoal.test.forks>1</shoal.test.forks>
 
+    <!-- Two lanes of .ci/suite.sh run end-to-end tests in one module, and each has its own verdict. -->
+    <shoal.test.lane>failsafe</shoal.test.lane>
+
     <!-- The highest JIT tier of unit tests; .ci/suite.sh lowers it for those that mostly wait. -->
     <shoal.test.tier>4</shoal.test.tier>
 
@@ -495,6 +498,7 @@
             <excludedGroups>${shoal.test.excluded}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
+            <summaryFile>${project.build.directory}/failsafe-reports/${shoal.test.lane}-summary.xml</summaryFile>
             <systemPropertyVariables>
               <shoal.repository>${maven.multiModuleProjectDirectory}</shoal.repository>
               <shoal.jar>${maven.multiModuleProjectDirectory}/shoal.jar</shoal.jar>

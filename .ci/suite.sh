@@ -7,6 +7,9 @@ house_tests=HouseTest,PagesTest
 # These need the optimising compiler and have no peer to wait for. Every other unit test runs in the network lane.
 compute_tests='shoal/codec/**/*Test,shoal/bridge/**/*Test'
 bench_tests='shoal/bench/**/*Test,StageAllocationTest'
+# These download nothing, so they can run in a network of their own, where their swarms meet no others.
+offline_tests='shoal/bench/**/*IT,RecentFamiliesIT,JoinIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT'
+within=() # The command that a lane runs Maven in.
 
 # lane NAME NICENESS ARGUMENTS…: runs Maven in the background, with its output in a log of its own.
 lane() {
@@ -15,7 +18,7 @@ lane() {
   set -m # The lane gets a process group, so that stop_lanes reaches the JVMs that it starts.
   (
     began=$SECONDS verdict=passed
-    nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
+    nice -n "$niceness" ${within[@]+"${within[@]}"} mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
     if grep -aq '^\[INFO\] BUILD FAILURE' "$logs/$name.log"; then verdict=FAILED; fi # --fail-never exits with 0.
     report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
     [ $verdict = passed ] || report=$(grep -aE '^\[ERROR\]' "$logs/$name.log" | head -n 100; tail -n 200 "$logs/$name.log")
@@ -89,8 +92,18 @@ run_suite() { # MAVEN_OPTION…
   lane compute 19 "$@" "${each[@]}" -Dtest="$compute_tests" surefire:test
   lane bench 19 "$@" "${each[@]}" -Dtest="$bench_tests" surefire:test
   lane network 0 "$@" "${each[@]}" -Dtest="**/*Test${elsewhere//,/,!}" -Dshoal.test.tier=1 surefire:test
+  local network=$!
   (take_notes) # in a subshell, where it waits for its own jobs only
-  lane end-to-end 5 "$@" "${each[@]}" failsafe:integration-test failsafe:verify
+  each+=(failsafe:integration-test failsafe:verify)
+  if unshare --net ip link set lo up 2>/dev/null; then
+    lane end-to-end 5 "$@" "${each[@]}" -Dit.test="**/*IT,!${offline_tests//,/,!}"
+    # One end-to-end test often waits, so a second keeps both cores busy once the unit tests have ended.
+    tail --pid=$network -f /dev/null
+    within=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+    lane offline 5 "$@" "${each[@]}" -Dit.test="$offline_tests" -Dshoal.test.lane=offline --offline
+  else
+    lane end-to-end 5 "$@" "${each[@]}"
+  fi
   await_lanes || { summarise FAILED; exit 1; }
   summarise passed
 }
