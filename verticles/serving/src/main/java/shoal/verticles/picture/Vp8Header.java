@@ -44,7 +44,8 @@ final class Vp8Header {
         simple = modes.flag();
         level = modes.number(6);
         sharpness = modes.number(3);
-        if (modes.flag() && modes.flag()) {
+        boolean usesDeltas = modes.flag();
+        if (usesDeltas && modes.flag()) {
             int[] deltas =
                     IntStream.range(0, 8).map(_ -> modes.optionalSigned(6)).toArray();
             frameDelta = deltas[0];
