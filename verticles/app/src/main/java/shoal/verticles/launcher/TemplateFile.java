@@ -28,17 +28,18 @@ public final class TemplateFile {
             throw refusal(file, "has more than " + (ModelPreset.MAX_BYTES >> 10) + " KiB");
         }
         String source = TextFile.read(file).replace("\r\n", "\n").replace('\r', '\n');
-        if (JSON.matcher(source).lookingAt()) {
-            throw refusal(file, "is JSON");
+        if (JSON.matcher(source).lookingAt() && source.contains("\"chat_template\"")) {
+            throw refusal(file, "is JSON around a template");
         }
-        if (GO.matcher(source).find()) {
-            throw refusal(file, "is one of Ollama's Go templates");
+        if (!source.contains("{{") && !source.contains("{%")) {
+            throw refusal(file, source.isBlank() ? "is empty" : "has no Jinja tag");
         }
         try {
-            if (!ChatTemplate.of(source).words().contains("messages")) {
-                throw refusal(file, source.isBlank() ? "is empty" : "never reads the variable 'messages'");
-            }
+            ChatTemplate.of(source);
         } catch (TemplateException unreadable) {
+            if (GO.matcher(source).find()) {
+                throw refusal(file, "is one of Ollama's Go templates");
+            }
             throw new MalformedException(file + ": " + unreadable.getMessage(), unreadable);
         }
         return source;

@@ -324,7 +324,7 @@ class ChatCommandTest {
     void aModelWithoutTemplateSaysWhatToDo() {
         run("", "chat", "--model", "G/plain.gguf");
         assertEquals(1, exit);
-        assertTrue(err.contains("the model has no chat template") && err.contains("--template FILE"), err);
+        assertTrue(err.contains("the model has no chat template") && err.contains("--chat-template FILE"), err);
         assertEquals(1, err.lines().count(), err);
         run("", "generate", "--model", "G/plain.gguf", "--prompt", "x", "--chat");
         assertEquals(1, exit);

@@ -67,7 +67,7 @@ final class UpPresetsTest {
         ' '                                       | is empty
         {"chat_template": "{{ messages }}"}       | is JSON
         {{ if .System }}{{ .System }}{{ end }}    | Go templates
-        chatml                                    | never reads
+        chatml                                    | no Jinja tag
         {% for m in messages %}                   | endfor
         """)
     void aFileThatIsNoChatTemplateIsRefusedByName(String text, String cause) throws IOException {
