@@ -216,8 +216,8 @@ class HouseTest {
                 "codec.gguf");
         may("bridge.convert", "codec.wire");
         may("verticles.hub", "codec.wire");
-may("verticles.api.ollama", "codec.wire");
-may("verticles.launcher", "codec.gguf", "codec.member", "bridge.model.text", "bridge.model.text.jinja");
+        may("verticles.api.ollama", "codec.wire");
+        may("verticles.launcher", "codec.gguf", "codec.member", "bridge.model.text", "bridge.model.text.jinja");
         may("bridge.make", "bridge.library", "bridge.kernel.scalar", "bridge.model", "codec.base", "codec.gguf");
 
         // The library stands on the engine alone, and its adapters on its public classes.

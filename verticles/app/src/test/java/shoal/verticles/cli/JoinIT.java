@@ -148,11 +148,12 @@ final class JoinIT {
             assertEnds(start("attic", "join", code), 1, "shoal: the invitation was withdrawn");
 
             var cellar = start(
-                    "cellar", "join", code(program.run("kitchen", "invite").out()));
+                    "cellar", "join", code(program.run("kitchen", "invite").out()), "--log-level", "info");
             kitchen.awaitLine("cellar joined: it computes and stands by");
             try (var atCellar = new Streams(api(cellar), TOKENS)) {
                 atCellar.awaitSwarm(swarm -> names(swarm, "ready").contains("cellar"));
                 cellar.awaitLine("the whole model is here");
+                cellar.awaitLog("stands by for coordinator");
                 kitchen.kill();
                 assertEquals(expected, atCellar.begin(2).texts());
                 assertPresetApplies(cellar);
