@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.ModelName;
 import shoal.library.Answer;
 import shoal.library.AnswerStream;
 import shoal.library.Conversation;
@@ -74,7 +75,8 @@ final class LibraryIT {
         Function<Answer, List<Object>> essence = answer -> List.of(
                 answer.text(),
                 answer.finish(),
-                answer.model(),
+                ModelName.withoutFolders(answer.model())
+                        .replace(".gguf", ""), // A swarm tells the name that it was given.
                 answer.usage().promptTokens(),
                 answer.usage().generatedTokens());
         assertEquals(essence.apply(call.apply(local)), essence.apply(call.apply(swarm)));
