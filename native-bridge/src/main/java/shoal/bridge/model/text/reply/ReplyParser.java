@@ -125,6 +125,11 @@ final class ReplyParser {
                     : finished && calledOnTrial && state != State.BEFORE_CALL ? pass() : fail();
             parse();
         }
+        if (finished
+                && (state == State.HEADER || state == State.ADDRESSED)
+                && header.body() == ChannelHeader.Body.CALL) {
+            out.text().append(header.written());
+        }
         return out.drain();
     }
 
@@ -158,10 +163,13 @@ final class ReplyParser {
 
     private State nextPart() {
         if (inChannels) {
-            if (in.take(syntax.thoughtClose) || state == State.BETWEEN && in.takeCutOff(syntax.thoughtClose)) {
+            if (in.take(syntax.thoughtClose)
+                    || state == State.BETWEEN
+                            && (in.takeCutOff(syntax.thoughtClose)
+                                    || !in.isFinished() && in.takeCutOff(ChannelHeader.START))) {
                 return State.BETWEEN;
             }
-            if (in.at(ChannelHeader.START) || state == State.BETWEEN && in.isCutOff(ChannelHeader.START)) {
+            if (in.at(ChannelHeader.START)) {
                 header = new ChannelHeader();
                 return State.HEADER;
             }

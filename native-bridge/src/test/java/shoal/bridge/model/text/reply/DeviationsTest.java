@@ -10,10 +10,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Random;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -145,6 +149,8 @@ class DeviationsTest {
             oss ~ <|channel|>analyse<|message|>Hm<|end|><|channel|> Final <|message|>Yes ~ Hm ~ Yes ~
             oss ~ <|channel|>comment<|message|>Yes ~~ Yes ~
             oss ~ <|channel|>??<|end|><|start|>assistant<|channel|>final Yes it is ~ ?? ~ Yes it is ~
+            oss ~ <|channel|>final to ~~ to ~
+            oss ~ <|channel|>commentary to=functions.f<|message|> ~~ = ~
             oss ~ <|channel|>final {"a": 1} ~~ {"a": 1} ~
             oss ~ <|channel|>final<|message|>It is `<|channel|>`. ~~ It is `<|channel|>`. ~
             oss ~ <|channel|>commentary to=functions.f<|channel|>commentary <|constrain|>JSON<|message|>{"s":"a"} ~~~ f{s=a}
@@ -176,6 +182,57 @@ class DeviationsTest {
         for (boolean finished : List.of(true, false)) {
             Reply reply = family.parse(family.prompt(TOOLS), TOOLS, expand(written), () -> 1, finished);
             assertEquals(finished, shown(reply).contains("{"));
+        }
+    }
+
+    /** The parser ends, keeps the order of events, and does not depend on the pieces, whatever markup comes. */
+    @Test
+    @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void anyHeapOfMarkersIsReadAlikeInPiecesAndWhole() {
+        List<String> common = List.of(
+                BARE,
+                "f",
+                "g",
+                "s",
+                "to",
+                " ",
+                "\n",
+                "`",
+                "```",
+                "{",
+                "}",
+                "[",
+                "]",
+                "(",
+                ")",
+                ",",
+                "\"",
+                "=",
+                "<",
+                "{}",
+                "<tool_call>",
+                "</think>",
+                "<function=f>",
+                "<parameter=s>",
+                "<|channel|>",
+                "final",
+                " to=functions.f");
+        for (String name : new TreeSet<>(TEMPLATES.keySet())) {
+            Family family = family(name);
+            List<Integer> prompt = family.prompt(TOOLS);
+            List<String> own = Markup.tags(family.template().source());
+            var random = new Random(name.hashCode());
+            for (int round = Boolean.getBoolean("shoal.full") ? 200 : 20; round > 0; round--) {
+                String written = Stream.generate(() -> random.nextInt(3) == 0 ? own : common)
+                        .limit(1 + random.nextInt(10))
+                        .map(pieces -> pieces.get(random.nextInt(pieces.size())))
+                        .collect(Collectors.joining());
+                boolean finished = random.nextInt(4) > 0;
+                assertEquals(
+                        family.parse(prompt, TOOLS, written, written::length, finished),
+                        family.parse(prompt, TOOLS, written, () -> 1, finished),
+                        name + ": " + written);
+            }
         }
     }
 
