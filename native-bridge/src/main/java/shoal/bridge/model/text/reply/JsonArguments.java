@@ -96,6 +96,7 @@ final class JsonArguments implements ArgumentReader {
         if (!object.isObject()) {
             breakOff(json);
         } else if (goesOn
+                || surplus != 0 && Literals.repeatsAKey(whole)
                 || surplus > 0 && (members.isEmpty() ? mayHaveClosedEarly(object) : hasInnerObject(object))
                 || surplus < 0 && (mayHaveClosedLate(object) || mayHoldTheId(object))
                 || !members.isEmpty() && !CallObject.agrees(members.toString(), name, object)) {

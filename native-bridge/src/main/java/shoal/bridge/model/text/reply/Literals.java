@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.Template;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -52,6 +53,19 @@ final class Literals {
             return JsonMapper.shared().readTree(json);
         } catch (JacksonException malformed) {
             return JsonMapper.shared().missingNode();
+        }
+    }
+
+    /** Whether an object in this valid JSON has a key twice, of which a reader keeps the last. */
+    static boolean repeatsAKey(String json) {
+        try {
+            JsonMapper.shared()
+                    .reader()
+                    .with(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                    .readTree(json);
+            return false;
+        } catch (JacksonException repeated) {
+            return true;
         }
     }
 

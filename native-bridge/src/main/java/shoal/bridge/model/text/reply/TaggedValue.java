@@ -94,6 +94,7 @@ final class TaggedValue {
         }
         if (in.take(syntax.taggedOpen)) {
             openPairs++;
+            doubt = isQuotationMark() ? Doubt.DAMAGED : doubt;
             quotes = true;
         } else if (in.take(variant.close())) {
             closed(in.taken());
@@ -114,12 +115,18 @@ final class TaggedValue {
             openPairs--;
         } else if (openElements > 0) {
             openElements--;
-        } else if (closeText().contains(Marker.KEY)) {
+        } else if (closeText().contains(Marker.KEY) || isQuotationMark()) {
+            // The tag names another key, or is a quotation mark that may open another call's value.
             doubt = Doubt.DAMAGED;
         } else if (written.startsWith(closeText())) {
             // A tag that is laid out otherwise than the template's is taken as quoted.
             doubt = Doubt.STRAY_CLOSE;
         }
+    }
+
+    /** One tag that both opens and closes cannot nest. */
+    private boolean isQuotationMark() {
+        return variant.form().open().text().endsWith(closeText());
     }
 
     private String closeText() {

@@ -144,6 +144,8 @@ class DeviationsTest {
             gemma ~ <|tool_call>call:f{n:1,s:<|"|>a}<tool_call|><|tool_call>call:f{n:2} ~~~ f{n=1, s=a}f{n=2}
             hermes ~ <tool_call>{"name": "f", "arguments": {"s": "a"}}}</tool_call> ~~~ f{s=a}
             hermes ~ <tool_call>{"name": "f", "arguments": {"s": "a"}, "n": 1}</tool_call> ~~~ f!
+            hermes ~ <tool_call>{"name": "f", "arguments": {"s": "a", "t": {"k": {}}, "s": "b"}}}</tool_call> ~~~ f!
+            gemma ~ <|tool_call>call:f{n:1,s:<|"|>a<|,t:1}<tool_call|><|tool_call>call:f{s:<|"|>b<|"|>,t:<|"|>c<|"|>}<tool_call|> ~~~ f!
             # Channels
             oss ~ <|channel|>commentary to=assistant<|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary<|channel|>final<|message|>Yes ~ Hm ~ Yes ~
             oss ~ <|channel|>analyse<|message|>Hm<|end|><|channel|> Final <|message|>Yes ~ Hm ~ Yes ~
