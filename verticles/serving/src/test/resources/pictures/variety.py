@@ -117,7 +117,10 @@ def jpegs():
         add(f"{mode}-trailer.jpg", plain + noise(99) + plain)
         add(f"{mode}-padded.jpg", b"\xff\xd8" + b"\xff\xff".join(segments(plain)))
         add(f"{mode}-stray-bytes.jpg", b"\xff\xd8" + b"\0\1".join(segments(plain)))
-        add(f"{mode}-thumbnail.jpg", rewritten(plain, front=segment(0xE1, exif(1) + encoded(image.resize((8, 8)), "JPEG"))))
+        add(
+            f"{mode}-thumbnail.jpg",
+            rewritten(plain, front=segment(0xE1, exif(1) + encoded(image.resize((8, 8)), "JPEG"))),
+        )
         add(f"{mode}-damaged-exif.jpg", rewritten(plain, front=segment(0xE1, b"Exif\0\0MM\0*\xff\0\0\0")), plain)
     for sampling, transform in itertools.product((0, 2), (0, 1)):
         plain = encoded(photo().convert("RGB"), "JPEG", subsampling=sampling)
@@ -127,7 +130,10 @@ def jpegs():
         for ids in (b"\0\1\2", b"RGB", b"YCc"):
             marked = with_ids(plain, ids)
             add(f"ids-{ids.hex()}-{transform}-{sampling}.jpg", rewritten(marked, (0xE0,) * transform))
-            add(f"ids-{ids.hex()}-exif-{transform}-{sampling}.jpg", rewritten(marked, (0xE0,) * transform, segment(0xE1, exif(1))))
+            add(
+                f"ids-{ids.hex()}-exif-{transform}-{sampling}.jpg",
+                rewritten(marked, (0xE0,) * transform, segment(0xE1, exif(1))),
+            )
     inks = encoded(Image.merge("CMYK", photo().split()), "JPEG")
     add("ycck.jpg", rewritten(inks, (0xEE,), segment(0xEE, b"Adobe\0d\0\0\0\0\2")))
     swapped = bytearray(profile)  # A profile whose red and blue have changed places.
@@ -159,7 +165,9 @@ def png(rows, colour, depth, interlaced=False, chunks=b""):
     lines = [row[x::dx] for x, y, dx, dy in (adam7 if interlaced else [(0, 0, 1, 1)]) for row in rows[y::dy]]
     data = zlib.compress(b"".join(b"\0" + packed(itertools.chain(*line), depth) for line in lines if line))
     head = chunk(b"IHDR", struct.pack(">IIBBBBB", len(rows[0]), len(rows), depth, colour, 0, 0, interlaced))
-    return b"\x89PNG\r\n\x1a\n" + head + chunks + chunk(b"IDAT", data[:9]) + chunk(b"IDAT", data[9:]) + chunk(b"IEND", b"")
+    return (
+        b"\x89PNG\r\n\x1a\n" + head + chunks + chunk(b"IDAT", data[:9]) + chunk(b"IDAT", data[9:]) + chunk(b"IEND", b"")
+    )
 
 
 def pngs():
@@ -173,12 +181,19 @@ def pngs():
             plain = png(rows, colour, depth, interlaced, palette)
             add(f"{name}.png", plain)
             if colour == 3:
-                add(f"{name}-clear.png", png(rows, colour, depth, interlaced, palette + chunk(b"tRNS", noise(1 << depth - 1))))
+                add(
+                    f"{name}-clear.png",
+                    png(rows, colour, depth, interlaced, palette + chunk(b"tRNS", noise(1 << depth - 1))),
+                )
             elif colour < 3:  # Pillow compares the transparent colour only where samples have 8 bits.
                 mask = Image.frombytes("L", size, bytes(255 * (pixel == some[0]) for row in rows for pixel in row))
                 shown = Image.open(FOLDER / f"{name}.png.ppm").copy()
                 shown.paste("white", mask=mask)
-                add(f"{name}-clear.png", png(rows, colour, depth, interlaced, chunk(b"tRNS", packed(some[0], 16))), shown)
+                add(
+                    f"{name}-clear.png",
+                    png(rows, colour, depth, interlaced, chunk(b"tRNS", packed(some[0], 16))),
+                    shown,
+                )
     for mode in ("1", "L", "LA", "P", "RGB", "RGBA"):
         plain = encoded(photo(SIZES[3]).convert(mode), "PNG", optimize=True)
         add(f"{mode}-filtered.png", plain)
@@ -206,7 +221,13 @@ def gifs():
     add("no-end.gif", plain[:-1], plain)
     frame = 13 + (3 << (plain[10] & 7) + 1)
     for left, top, width, height in ((0, 0, 50, 40), (5, 7, 50, 40), (0, 0, 9, 9), (0, 0, 0, 0)):
-        data = plain[:6] + struct.pack("<HH", width, height) + plain[10 : frame + 1] + struct.pack("<HH", left, top) + plain[frame + 5 :]
+        data = (
+            plain[:6]
+            + struct.pack("<HH", width, height)
+            + plain[10 : frame + 1]
+            + struct.pack("<HH", left, top)
+            + plain[frame + 5 :]
+        )
         shown = Image.new("RGBA", (max(width, WIDTH), max(height, HEIGHT)))  # Pillow fills the rest with a colour.
         shown.paste(Image.open(io.BytesIO(plain)).convert("RGBA"), (left, top))
         add(f"at-{left}-on-{width}.gif", data, shown)
@@ -246,12 +267,17 @@ def webps():
     lossy = encoded(photo().convert("RGB"), "WEBP")[20:]
     for method in range(4):
         head = b"\x10\0\0\0" + triples(WIDTH - 1, HEIGHT - 1)
-        add(f"lossy-alpha-filter-{method}.webp", riff((b"VP8X", head), (b"ALPH", bytes([method << 2]) + noise(WIDTH * HEIGHT)), (b"VP8 ", lossy)))
+        add(
+            f"lossy-alpha-filter-{method}.webp",
+            riff((b"VP8X", head), (b"ALPH", bytes([method << 2]) + noise(WIDTH * HEIGHT)), (b"VP8 ", lossy)),
+        )
     for name, options in (("moving", {"lossless": True}), ("lossy-moving", {})):
         late = Image.new("RGBA", (60, 50))
         late.paste(photo(), (10, 6))
         add(f"{name}.webp", encoded(photo(), "WEBP", save_all=True, append_images=[photo()], **options))
-        add(f"{name}-small-first.webp", encoded(late, "WEBP", save_all=True, append_images=[photo((60, 50))], **options))
+        add(
+            f"{name}-small-first.webp", encoded(late, "WEBP", save_all=True, append_images=[photo((60, 50))], **options)
+        )
         add(f"{name}-profile.webp", encoded(photo(), "WEBP", icc_profile=noise(301), xmp=b"<x/>", **options))
         add(f"{name}-trailer.webp", encoded(photo(), "WEBP", **options) + noise(33))
 
@@ -260,7 +286,9 @@ def bmp(depth, data, header=40, compression=0, masks=(), palette=b"", height=HEI
     if header == 12:
         info = struct.pack("<IHHHH", 12, WIDTH, height, 1, depth)
     else:
-        info = struct.pack("<IiiHHIIiiII", header, WIDTH, height, 1, depth, compression, len(data), 0, 0, len(palette) // 4, 0)
+        info = struct.pack(
+            "<IiiHHIIiiII", header, WIDTH, height, 1, depth, compression, len(data), 0, 0, len(palette) // 4, 0
+        )
         info = (info + struct.pack(f"<{len(masks)}I", *masks)).ljust(header, b"\0")
     start = 14 + len(info) + len(palette)
     return b"BM" + struct.pack("<III", start + len(data), 0, start) + info + palette + data
@@ -279,7 +307,9 @@ def bmps():
     for header in (40, 56, 108, 124):
         for depth, masks in ((16, (0xF800, 0x7E0, 0x1F)), (32, (0xFF0000, 0xFF00, 0xFF))):
             data = noise((WIDTH + 1) * depth // 8 * HEIGHT)
-            add(f"masks-{depth}-header-{header}.bmp", bmp(depth, data, header, 3, masks), bmp(depth, data, 40, 3, masks))
+            add(
+                f"masks-{depth}-header-{header}.bmp", bmp(depth, data, header, 3, masks), bmp(depth, data, 40, 3, masks)
+            )
         if header > 40:
             data = photo().tobytes("raw", "BGRA", 0, -1)
             shown = Image.frombytes("RGBA", SIZE, data, "raw", "BGRA", 0, -1)
