@@ -12,10 +12,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.model.text.FillInTheMiddle.Excerpt;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Local.Prompt.Gap.Excerpt;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 

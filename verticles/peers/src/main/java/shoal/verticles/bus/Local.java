@@ -11,7 +11,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.FillInTheMiddle;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
@@ -336,7 +335,10 @@ public sealed interface Local {
         record Text(String text) implements Prompt {}
 
         /** The answer is what lies between two texts, by the model's tokens for fill-in-the-middle. */
-        record Gap(String before, String after, List<FillInTheMiddle.Excerpt> excerpts) implements Prompt {}
+        record Gap(String before, String after, List<Excerpt> excerpts) implements Prompt {
+            /** Of another file. */
+            public record Excerpt(String name, String text) {}
+        }
 
         /** Token ids, to which nothing is added. */
         record Tokens(List<Integer> ids) implements Prompt {}

@@ -295,7 +295,10 @@ record Model(
             throw new CommandException("the model " + name() + " has no tokens for fill-in-the-middle, which suffix and"
                     + " /infill need; take a model for code, such as Qwen2.5-Coder");
         }
-        return gaps.prompt(gap.before(), gap.after(), gap.excerpts(), room);
+        List<FillInTheMiddle.Excerpt> excerpts = gap.excerpts().stream()
+                .map(each -> new FillInTheMiddle.Excerpt(each.name(), each.text()))
+                .toList();
+        return gaps.prompt(gap.before(), gap.after(), excerpts, room);
     }
 
     /** For an answer that is no turn of a conversation. */

@@ -7,13 +7,13 @@ import static shoal.verticles.api.http.Fields.whole;
 
 import java.time.Duration;
 import java.util.List;
-import shoal.bridge.model.text.FillInTheMiddle.Excerpt;
 import shoal.verticles.api.generation.AnswerForm;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Local.Prompt.Gap.Excerpt;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
