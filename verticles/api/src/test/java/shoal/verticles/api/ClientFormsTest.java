@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.codec.wire.Frame;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -48,6 +49,16 @@ final class ClientFormsTest {
         Outcome outcome = server.post(route, json(body), reply);
         assertEquals(200, outcome.status(), outcome::body);
         return outcome;
+    }
+
+    @Test
+    void noLimitIsToldApartFromNoneGivenWhichAPresetFills() {
+        for (String lifted :
+                List.of(",'options':{'num_predict':-1}", ",'options':{'num_predict':-2}", ",'max_tokens':-1", "")) {
+            var start = (Local.StartGeneration)
+                    ask("/api/chat", ASKED, lifted).asked().getFirst();
+            assertEquals(lifted.isEmpty() ? 0 : Frame.Generate.MAX_TOKENS, start.maxTokens(), lifted);
+        }
     }
 
     private static JsonNode messages(Outcome outcome) {

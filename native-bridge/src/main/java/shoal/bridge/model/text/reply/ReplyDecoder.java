@@ -16,25 +16,27 @@ public final class ReplyDecoder {
     private final StopTexts stops;
     private final @Nullable ReplyParser parser;
 
-    /** @param markerTokens the control tokens that the parser must see; all others are dropped */
+    /** @param markerTokens the control tokens that the parser must see; all others are dropped, unless a stop text names them */
     ReplyDecoder(
             Tokenizer tokenizer, Map<Integer, String> markerTokens, List<String> stops, @Nullable ReplyParser parser) {
         this.detokenizer = new Detokenizer(tokenizer, false);
-        this.markerTokens = markerTokens;
+        this.markerTokens = new HashMap<>(markerTokens);
+        for (String stop : stops) {
+            int[] tokens = tokenizer.encode(stop, false, true);
+            // The model's own end must stay the end of its turn, on which some calls depend.
+            if (tokens.length == 1
+                    && tokenizer.bytes(tokens[0], false).length == 0
+                    && !tokenizer.endOfGeneration().contains(tokens[0])) {
+                this.markerTokens.putIfAbsent(tokens[0], stop);
+            }
+        }
         this.stops = new StopTexts(stops);
         this.parser = parser;
     }
 
-    /** For the completion of a text, which has neither thoughts nor calls. A stop text may name a control token. */
+    /** For the completion of a text, which has neither thoughts nor calls. */
     public static ReplyDecoder plain(Tokenizer tokenizer, List<String> stops) {
-        var named = new HashMap<Integer, String>();
-        for (String stop : stops) {
-            int[] tokens = tokenizer.encode(stop, false, true);
-            if (tokens.length == 1 && tokenizer.bytes(tokens[0], false).length == 0) {
-                named.put(tokens[0], stop);
-            }
-        }
-        return new ReplyDecoder(tokenizer, named, stops, null);
+        return new ReplyDecoder(tokenizer, Map.of(), stops, null);
     }
 
     public List<ReplyEvent> next(int token) {

@@ -300,11 +300,18 @@ class DeviationsTest {
             xml ~ Task: ~ After Task: a sum</think>Nine.Task: more<function=g></function> ~ After Task: a sum ~ Nine. ~
             xml ~ ⏎⏎ ~ A⏎⏎B⏎</think>⏎⏎C⏎⏎D ~ A⏎⏎B ~ C ~
             oss ~ a ~ <|channel|>analysis<|message|>a<|end|><|start|>assistant<|channel|>final<|message|>Yeah ~ a ~ Ye ~
+            hermes ~ <|im_start|> ~ Yes.<|im_start|>user ~~ Yes. ~
+            hermes ~ </s> ~ ☎</s> ~~ ~ f{s=a}
             hermes ~ a" ~ See a<tool_call>☎</tool_call>" ~~ See a" ~ f{s=a}
             hermes ~ "s" ~ ☎ is one ~~ {"name": "f", "arguments": { ~
             """)
     void stopTextsApplyToTheAnswerAlone(
-            String name, String stop, String written, @Nullable String thought, String text, @Nullable String calls) {
+            String name,
+            String stop,
+            String written,
+            @Nullable String thought,
+            @Nullable String text,
+            @Nullable String calls) {
         Reply reply = decode(name, written, List.of(expand(stop)), "");
         assertEquals(
                 List.of(expand(thought), expand(text), expand(calls)),

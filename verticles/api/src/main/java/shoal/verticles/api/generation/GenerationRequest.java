@@ -81,7 +81,7 @@ public record GenerationRequest(
                 echo && logProbabilities >= 0);
     }
 
-    /** Reads a limit of new tokens; 0 stands for none. */
+    /** Reads a limit of new tokens. 0 leaves it to the model's preset, and -1 lifts that too. */
     public static int tokenLimit(JsonNode body, String name, int otherwise) {
         JsonNode value = body.path(name);
         if (!isGiven(value)) {
@@ -91,7 +91,9 @@ public record GenerationRequest(
             throw ApiException.wrong(
                     name, name + " is " + kind(value) + ", it must be a count of tokens, or -1 for no limit");
         }
-        return (int) Math.clamp(value.asDouble(0), 0, Frame.Generate.MAX_TOKENS);
+        return value.asDouble(0) < 0
+                ? Frame.Generate.MAX_TOKENS
+                : (int) Math.min(value.asDouble(0), Frame.Generate.MAX_TOKENS);
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */

@@ -140,7 +140,7 @@ final class OllamaRequest {
         json.put(
                 "max_tokens",
                 options.path("num_predict").asInt(0) == FILL_CONTEXT
-                        ? 0
+                        ? -1
                         : GenerationRequest.tokenLimit(
                                 options, "num_predict", GenerationRequest.tokenLimit(json, "max_tokens", 0)));
         if (!json.hasNonNull("truncate_prompt_tokens") && (!isGiven(body.path("truncate")) || flag(body, "truncate"))) {
