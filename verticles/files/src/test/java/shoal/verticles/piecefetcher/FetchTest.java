@@ -110,12 +110,12 @@ class FetchTest {
                 var fetch = new Fetch(vertx, null, store, CommandBus.install(vertx), wish, settings, (_, _) -> null);
                 fetch.start(partial, List.of());
                 fetch.fail("another part goes first");
-                ended.countDown();
                 // The one worker has taken the hold after the first of these, and has done what follows from that after
                 // the second.
                 context.executeBlocking(() -> 0, false)
                         .compose(_ -> context.executeBlocking(() -> 0, false))
                         .onComplete(settled);
+                ended.countDown(); // Last, since a handler that is added to a finished task runs out of turn.
             });
             Blocking.await(settled.future());
             try (Stream<Path> holds = Files.list(directory.resolve("uses"))) {
