@@ -93,6 +93,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         /** The layers whose load is that failure, if their node had no room for them. */
         @Nullable Holding tooLarge;
 
+        /** The node whose load is that failure, if it has another cause. */
+        @Nullable NodeId unable;
+
         /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
         boolean outdated;
 
@@ -162,6 +165,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private @Nullable Holding troubleTooLarge;
 
     private boolean troubleIsMemory;
+
+    /** As {@link Job#unable}, of the job that failed with {@link #trouble}. */
+    private @Nullable NodeId troubleUnable;
+
+    /** The node that the next plan leaves out. Only that plan does, since the others may not manage without it. */
+    private @Nullable NodeId suspect;
 
     /** @param answers a gauge of the answers that run or wait */
     public Upkeep(Settings settings, IntSupplier answers) {
@@ -519,7 +528,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (here >= needed) {
             gathering.deadlineNanos = NEVER;
             gathering.outdated = false;
-            plan(gathering, !holdings().isEmpty(), suspect());
+            plan(gathering, !holdings().isEmpty(), suspect);
+            suspect = null;
             return;
         }
         String missing = (needed == 1 ? "a node" : needed + " nodes") + " to join, and has " + here + roster.unfit();
@@ -534,9 +544,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     /** If all routes fail although all nodes are alive, one node after another is left out, in case it is at fault. */
-    private @Nullable NodeId suspect() {
+    private void suspectNext() {
         List<NodeId> all = roster.ids();
-        return failures == 0 || all.size() < 2 ? null : all.get((failures - 1) % all.size());
+        suspect = all.size() < 2 ? null : all.get(failures % all.size());
+        failures++;
     }
 
     private void handOver(Way way) {
@@ -550,10 +561,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    private void plan(Job planning, boolean keep, @Nullable NodeId suspect) {
+    private void plan(Job planning, boolean keep, @Nullable NodeId without) {
         planning.phase = Phase.PLANNING;
         planning.awaited.add(++tickets);
-        effects.add(new UpkeepEffect.Plan(tickets, holdings().cut(), sequences(), keep, suspect));
+        effects.add(new UpkeepEffect.Plan(tickets, holdings().cut(), sequences(), keep, without));
     }
 
     private void planned(UpkeepInput.Planned plan) {
@@ -744,6 +755,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             if (transfer.purpose() == Purpose.STAGE && running.failure == null && failure != null) {
                 running.failure = failure.why();
                 running.tooLarge = failure.code() == ErrorCode.MEMORY ? holding : null;
+                running.unable = failure.code() == ErrorCode.MEMORY ? null : holding.node();
             }
             usable(ticket);
             proceed(running);
@@ -775,7 +787,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             reason = "a node that was given a shard is gone.";
         }
-        failures += running.moves ? 0 : 1;
+        if (!running.moves) {
+            suspectNext();
+        }
         fail(running, reason, false);
     }
 
@@ -855,7 +869,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                         "not ready: " + why + (why.endsWith(".") ? "" : ".") + " Trying again every " + RETRY.toMillis()
                                 + " ms.");
             }
+            if (trouble != null && failed.unable != null && failed.unable.equals(troubleUnable)) {
+                suspect = failed.unable; // Twice in a row is no mishap: its disk may be full.
+            }
             trouble = why;
+            troubleUnable = failed.unable;
             troubleTooLarge = failed.tooLarge;
             troubleIsMemory = lacksMemory;
             if (interrupted != null && lacksMemory) {
@@ -879,6 +897,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         interrupted = null;
         trouble = null;
         failures = 0;
+        suspect = null;
         needed = 1; // From now on, the remaining nodes must suffice.
         refused = List.of();
         untidy = false;

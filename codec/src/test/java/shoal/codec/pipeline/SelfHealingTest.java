@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -121,6 +123,29 @@ final class SelfHealingTest {
         world.feed(new UpkeepInput.Faulty(before.epoch()));
         world.simulation.runUntil(world::serves, Duration.ofSeconds(6));
         assertNotEquals(before.nodes(), world.used.getLast().nodes());
+    }
+
+    /** The canary fails before the death is known. Without one of the small nodes the weights fit, but not their contexts. */
+    @ParameterizedTest
+    @SeedSource(value = 50, quick = 10)
+    void aSuspectIsNotLeftOutForEver(long seed) {
+        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(4, false, null), Privacy.NONE);
+        var memories = new ArrayList<>(List.of(300, 300, 500, 500));
+        Collections.shuffle(memories, world.random);
+        memories.forEach(memory -> world.join(memory).context = memory == 300 ? 100 : 0);
+        world.run(10);
+        any(world, Node::computes).remove();
+        world.feed(new UpkeepInput.NotPassed(world.upkeep.epoch(), "it does not answer"));
+        world.simulation.runUntil(world::serves, Duration.ofSeconds(20));
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 50, quick = 10)
+    void aNodeThatCannotLoadDoesNotKeepTheOthersFromServing(long seed) {
+        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(2, false, null), Privacy.NONE);
+        world.join(800).diskIsFull = true;
+        world.join(800).distanceNanos = 30_000_000;
+        world.simulation.runUntil(world::serves, Duration.ofSeconds(10));
     }
 
     @ParameterizedTest

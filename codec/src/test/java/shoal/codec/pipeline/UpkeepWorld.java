@@ -61,6 +61,11 @@ final class UpkeepWorld {
         /** What other work takes of its memory, which the planner does not know. */
         long occupied;
 
+        /** What its contexts take. As in the product, the planner counts it unless only the weights fit. */
+        long context;
+
+        boolean diskIsFull;
+
         /** One way, to every other machine. */
         long distanceNanos;
 
@@ -282,7 +287,9 @@ final class UpkeepWorld {
                     .filter(other -> other.last() < layers.first() || other.first() > layers.last())
                     .mapToLong(parts::weights)
                     .sum();
-            if (!here && taken + parts.weights(layers) > node.memory - node.occupied) {
+            if (!here && node.diskIsFull) {
+                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "its disk is full", ErrorCode.INTERNAL));
+            } else if (!here && taken + parts.weights(layers) > node.memory - node.occupied - node.context) {
                 driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
             } else {
                 node.loaded.add(layers);
@@ -315,7 +322,7 @@ final class UpkeepWorld {
     }
 
     private PlacementPlanner.Question question(
-            List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without) {
+            List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without, boolean withContext) {
         nodes.stream()
                 .filter(node -> node.known && node.alive)
                 .forEach(node -> driver.feed(new UpkeepInput.Described(node.member())));
@@ -323,7 +330,7 @@ final class UpkeepWorld {
                 .filter(node -> node.known && !node.leaving && node.unfit.isEmpty() && !node.id.equals(without))
                 .map(node -> new PlacementPlanner.Candidate(
                         node.id,
-                        node.memory,
+                        node.memory - (withContext ? node.context : 0),
                         IntStream.range(0, ranges.size())
                                 .filter(part -> node.member().has(ranges.get(part)))
                                 .boxed()
@@ -354,16 +361,19 @@ final class UpkeepWorld {
     private void plan(UpkeepEffect.Plan wish) {
         String refusal = "";
         for (NodeId without : Arrays.asList(wish.suspect(), null)) {
-            for (List<LayerRange> ranges :
-                    wish.keep() ? List.of(wish.cut(), parts.ranges()) : List.of(parts.ranges())) {
-                try {
-                    tell(
-                            wish.ticket(),
-                            ranges,
-                            PlacementPlanner.place(question(ranges, wish.sequences(), wish.keep(), without)));
-                    return;
-                } catch (PlacementPlanner.NoPlacementException tooFew) {
-                    refusal = tooFew.getMessage();
+            for (boolean withContext : new boolean[] {true, false}) {
+                for (List<LayerRange> ranges :
+                        wish.keep() ? List.of(wish.cut(), parts.ranges()) : List.of(parts.ranges())) {
+                    try {
+                        tell(
+                                wish.ticket(),
+                                ranges,
+                                PlacementPlanner.place(
+                                        question(ranges, wish.sequences(), wish.keep(), without, withContext)));
+                        return;
+                    } catch (PlacementPlanner.NoPlacementException tooFew) {
+                        refusal = tooFew.getMessage();
+                    }
                 }
             }
         }
@@ -377,7 +387,7 @@ final class UpkeepWorld {
                     wish.way().cut().get(stage).count(),
                     List.of(wish.way().nodes().get(stage))));
         }
-        PlacementPlanner.Question question = question(parts.ranges(), wish.sequences(), false, null);
+        PlacementPlanner.Question question = question(parts.ranges(), wish.sequences(), false, null, true);
         try {
             tell(
                     wish.ticket(),
