@@ -3,6 +3,7 @@ package shoal.verticles.fuzz;
 import java.util.List;
 import java.util.concurrent.Callable;
 import shoal.codec.command.EnvelopeFuzz;
+import shoal.codec.dht.DhtFuzz;
 import shoal.codec.gguf.GgufFuzz;
 import shoal.codec.mainline.MainlineFuzz;
 import shoal.codec.member.MemberFuzz;
@@ -13,7 +14,9 @@ import shoal.codec.utp.UtpFuzz;
 import shoal.codec.wire.FrameFuzz;
 import shoal.verticles.lan.RouterFuzz;
 import shoal.verticles.mesh.MeshFuzz;
+import shoal.verticles.mesh.RecordFuzz;
 import shoal.verticles.quic.DatagramFuzz;
+import shoal.verticles.quic.RelayFuzz;
 import shoal.verticles.torrent.PeerWireFuzz;
 import shoal.verticles.torrent.mse.MseFuzz;
 import shoal.verticles.torrent.webrtc.TabFuzz;
@@ -25,7 +28,8 @@ enum Target {
     FILES(() -> List.of(new TorrentFileFuzz(), new MagnetFuzz(), new GgufFuzz())),
     WIRE(() -> List.of(new PeerWireFuzz(), new MseFuzz(), new UtpFuzz())),
     DISCOVERY(() -> List.of(new MainlineFuzz(), new TrackerFuzz(), new AnnounceFuzz(), new TabFuzz())),
-    PORTS(() -> List.of(new DatagramFuzz(), new MeshFuzz(), new RouterFuzz(), new RouterFuzz.Upnp()));
+    PORTS(() -> List.of(new DatagramFuzz(), new MeshFuzz(), new RouterFuzz(), new RouterFuzz.Upnp())),
+    SESSIONS(() -> List.of(new DhtFuzz(), new RelayFuzz(), new RecordFuzz()));
 
     final Callable<List<Fuzzed>> parsers;
 
