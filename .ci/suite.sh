@@ -11,6 +11,13 @@ bench_tests='shoal/bench/**/*Test,StageAllocationTest'
 offline_tests='NatIT,ServingCommandIT,RecentFamiliesIT,JoinIT,DemoIT,RecoveryIT,SelfHealingIT,GuestsIT'
 within=() # The command that a lane runs Maven in.
 
+failures() { # LOG: what each failed class logged last and threw, or else Maven's own errors
+  local around
+  around=$(grep -a -m 10 -B 30 -A 24 '^\[ERROR\] Tests run:.* -- in ' "$1" | cut -c 1-1000)
+  printf '%s\n' "${around:-$(tail -n 100 "$1")}"
+  grep -aE '^\[ERROR\]   ' "$1" | head -n 100
+}
+
 # lane NAME NICENESS ARGUMENTS…: runs Maven in the background, with its output in a log of its own.
 lane() {
   local name=$1 niceness=$2
@@ -21,7 +28,7 @@ lane() {
     nice -n "$niceness" ${within[@]+"${within[@]}"} mvn -B -ntp -Dstyle.color=never -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" >"$logs/$name.log" 2>&1 || verdict=FAILED
     if grep -aq '^\[INFO\] BUILD FAILURE' "$logs/$name.log"; then verdict=FAILED; fi # --fail-never exits with 0.
     report=$(grep -aE '^\[ERROR\]|Tests run:.*Skipped: [0-9]+$' "$logs/$name.log")
-    [ $verdict = passed ] || report=$(grep -aE '^\[ERROR\]' "$logs/$name.log" | head -n 100; tail -n 200 "$logs/$name.log")
+    [ $verdict = passed ] || report=$(failures "$logs/$name.log")
     until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done # Lanes that end together would mix their lines.
     printf '%s%s %s in %d s (target/suite/%s.log)\n' "${report:+$report$'\n'}" "$name" $verdict $((SECONDS - began)) "$name"
     rmdir "$logs/printing"
