@@ -265,7 +265,7 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
      * Replies of the bus come on duplicates of the context, and the driver would queue their inputs behind later ones. So each input is
      * queued alike.
      */
-    private void feed(UpkeepInput input) {
+    void feed(UpkeepInput input) {
         context.runOnContext(_ -> driver.feed(input));
     }
 
