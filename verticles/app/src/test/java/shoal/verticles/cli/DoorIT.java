@@ -46,6 +46,7 @@ import shoal.verticles.quic.QuicEndpoint;
 final class DoorIT {
     private static final Duration BOUND = Duration.ofMinutes(2);
     private static final int STRANGERS = 2000;
+    private static final int PLACES = 128;
     private static final long GROWTH_BYTES = 64_000_000;
 
     @TempDir
@@ -190,11 +191,26 @@ final class DoorIT {
 
             long growth = residentBytes("VmHWM") - before;
             assertTrue(growth < GROWTH_BYTES, "the owner's memory grew by " + growth + " bytes");
-            assertTrue(crowd.open() < STRANGERS / 2, crowd.open() + " strangers are connected");
+            long held = strangersHeld();
+            assertTrue(held <= PLACES, "the owner holds " + held + " strangers");
         }
         List<String> lines = up.errors().stream().skip(linesBefore).toList();
         assertTrue(
                 lines.size() <= 2 + Duration.ofNanos(System.nanoTime() - begin).toMinutes(), lines::toString);
+    }
+
+    /** By the owner's heap. The crowd's own count is too high, since QUIC sends a close only once. */
+    private static long strangersHeld() throws Exception {
+        Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
+        Process histogram = new ProcessBuilder(jcmd.toString(), "" + up.process.pid(), "GC.class_histogram")
+                .redirectErrorStream(true)
+                .start();
+        List<String> classes = histogram.inputReader().lines().toList();
+        assertTrue(classes.stream().anyMatch(line -> line.endsWith(".quic.Strangers")), classes::toString);
+        return classes.stream()
+                .filter(line -> line.endsWith(".quic.Strangers$Stranger"))
+                .mapToLong(line -> Long.parseLong(line.strip().split(" +")[1]))
+                .sum();
     }
 
     private static long residentBytes(String field) throws IOException {

@@ -90,7 +90,7 @@ final class Strangers {
         pool.computeIfAbsent(stranger.subscriber, _ -> new LinkedHashSet<>()).add(stranger);
         pooled++;
         limit(stranger, Greeting.HELLO_TIMEOUT);
-        channel.closeFuture().addListener(_ -> forget(stranger));
+        channel.closeFuture().addListener(_ -> closed(channel));
         if (pooled > PLACES) {
             SequencedSet<Stranger> most = pool.values().stream()
                     .max(Comparator.<SequencedSet<Stranger>>comparingInt(SequencedSet::size)
@@ -196,6 +196,13 @@ final class Strangers {
         // The codec may be in the middle of this connection's packet, so it only stops reading now.
         stranger.channel.config().setAutoRead(false);
         stranger.channel.eventLoop().execute(stranger.channel::close);
+    }
+
+    private void closed(Channel channel) {
+        Stranger stranger = all.get(channel);
+        if (stranger != null) {
+            forget(stranger);
+        }
     }
 
     private void forget(Stranger stranger) {
