@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the packages, and uses each in a clean Debian root that has no Java and no network, as another user.
-# It needs root, mmdebstrap and buildah; .ci/run installs them.
+# It needs root, mmdebstrap, buildah and qemu-user; .ci/run installs them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dist=$PWD/target/dist
@@ -52,6 +52,14 @@ expect "archive: demo" "$told_story" inside ann "$strict unpacked demo --tokens 
 expect "archive: nothing but the version is printed" '^shoal [0-9][^ ]*$' inside ann 'unpacked --version'
 expect "archive: the AOT caches load with a terabyte of memory" 'files, 0 bytes.*"tokens"' inside ann \
   "export $strict' -XX:MaxRAM=1t -Xms64m'; unpacked ls; unpacked generate --prompt 'Once upon' --tokens 1 --json"
+if [ "$(uname -m)" = x86_64 ]; then
+  lib="$root/opt/my programs/shoal/lib"
+  for cache in shoal shoal-roles; do
+    expect "archive: $cache.aot runs on a processor without AVX" '^(WARNING.*)?shoal [0-9]' env -C "$scratch" \
+      qemu-x86_64 -cpu Nehalem "$lib/runtime/bin/java" "@$lib/$cache.args" -XX:AOTMode=on "-XX:AOTCache=$lib/$cache.aot" \
+      -Dshoal.relaunched=true -cp "$lib/shoal.jar" shoal.verticles.cli.Relaunch --version
+  done
+fi
 rm -r "$root/opt/my programs" "$root/usr/bin/unpacked"
 
 cp "$dist"/*.deb "$root/shoal.deb"
