@@ -1,22 +1,23 @@
 package shoal.codec.bittorrent;
 
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
 
 /** The addresses that are known for one torrent, and when each may be dialled. The pause after a failure doubles. */
 public final class PeerList {
     public static final int MAX_ADDRESSES = 1000;
 
-    private static final long FIRST_PAUSE_NANOS = 500_000_000L;
+    private static final Backoff PAUSES = Backoff.of(Duration.ofMillis(500), Duration.ofSeconds(512));
     /** An address that the user named is tried every 16 s, and never forgotten. */
-    private static final int MAX_NAMED_DOUBLINGS = 5;
+    private static final Backoff NAMED_PAUSES = Backoff.of(Duration.ofMillis(500), Duration.ofSeconds(16));
 
-    private static final int MAX_DOUBLINGS = 10;
     private static final int MAX_SHOWN = 8;
 
     /** Else a peer could fill the list with one victim's ports, and have them all dialled. */
@@ -114,8 +115,7 @@ public final class PeerList {
             entry.busy = false;
             entry.status = why;
             entry.failures = useful ? 0 : entry.failures;
-            long pause =
-                    FIRST_PAUSE_NANOS << Math.min(entry.failures++, entry.named ? MAX_NAMED_DOUBLINGS : MAX_DOUBLINGS);
+            long pause = (entry.named ? NAMED_PAUSES : PAUSES).nanos(entry.failures++);
             entry.dueNanos = Math.max(notBeforeNanos, nowNanos + pause);
         }
     }

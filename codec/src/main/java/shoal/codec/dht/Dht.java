@@ -1,5 +1,6 @@
 package shoal.codec.dht;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -13,6 +14,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -46,8 +48,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     /** The most contacts that are saved for a restart. */
     public static final int MAX_REMEMBERED = 64;
 
-    private static final long FIRST_REFRESH_NANOS = 30_000_000_000L;
-    private static final long MAX_REFRESH_NANOS = 600_000_000_000L;
+    private static final Backoff RETRIES = new Backoff(FIRST_RETRY_NANOS, MAX_RETRY_NANOS);
+    private static final Backoff REFRESHES = Backoff.of(Duration.ofSeconds(30), Duration.ofMinutes(10));
     private static final long EXPIRY_CHECK_NANOS = 60_000_000_000L;
     private static final long RECOVERY_PAUSE_NANOS = 1_000_000_000L;
     private static final int RECOVERY_ROUNDS = 60;
@@ -243,7 +245,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private int openTries;
     private long retryNanos = Long.MAX_VALUE;
     private long refreshNanos = Long.MAX_VALUE;
-    private long refreshPauseNanos = FIRST_REFRESH_NANOS;
+    private int refreshes;
     private long expiryNanos;
     private long nextRequestId = 1;
     private long lastIssuedSeconds;
@@ -815,7 +817,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                 return;
             }
         }
-        long pause = Math.min(MAX_RETRY_NANOS, FIRST_RETRY_NANOS << Math.min(tries - 1, 10));
+        long pause = RETRIES.nanos(tries - 1);
         joining = Joining.PAUSING;
         retryNanos = nowNanos + pause;
         effects.add(new BootstrapWaiting(tries, pause));
@@ -825,8 +827,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         joining = Joining.JOINED;
         failureTold = false;
         tries = 0;
-        refreshPauseNanos = FIRST_REFRESH_NANOS;
-        refreshNanos = nowNanos + refreshPauseNanos;
+        refreshes = 0;
+        refreshNanos = nowNanos + REFRESHES.firstNanos();
         effects.add(new Bootstrapped(table.size()));
         republisher.allDue(nowNanos);
         refreshBuckets();
@@ -885,8 +887,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     private void refresh() {
-        refreshPauseNanos = Math.min(MAX_REFRESH_NANOS, 2 * refreshPauseNanos);
-        refreshNanos = nowNanos + refreshPauseNanos;
+        refreshNanos = nowNanos + REFRESHES.nanos(++refreshes);
         if (table.size() == 0 && !bootstrapEndpoints.isEmpty()) {
             failureTold = true;
             keepTrying = true;

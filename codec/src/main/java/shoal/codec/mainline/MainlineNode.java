@@ -11,6 +11,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.Machine;
 import shoal.codec.base.MalformedException;
@@ -26,8 +27,8 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
     private static final long SECOND = 1_000_000_000L;
     private static final long QUERY_TIMEOUT_NANOS = 3 * SECOND;
     private static final long UPKEEP_NANOS = 5 * SECOND;
-    private static final long FIRST_PAUSE_NANOS = 4 * SECOND;
     private static final long REPEAT_NANOS = 900 * SECOND;
+    private static final Backoff ROUNDS = new Backoff(4 * SECOND, REPEAT_NANOS);
     private static final long LONGEST_WAIT_FOR_MORE_NANOS = 60 * SECOND;
     private static final int MAX_RUNNING_TOPICS = 8;
     private static final int MAX_ROUTERS = 32;
@@ -284,7 +285,7 @@ public final class MainlineNode implements Machine<MainlineNode.Input, MainlineN
     /** While few nodes answer, the DHT is being joined or is still forming, so the next round comes soon. */
     private void end(Topic topic) {
         runningTopics--;
-        long pause = Math.min(REPEAT_NANOS, FIRST_PAUSE_NANOS << Math.min(topic.rounds++, 10));
+        long pause = ROUNDS.nanos(topic.rounds++);
         boolean settled = topic.answers >= NodeTable.K && topic.infoHash != null;
         long wait = settled ? REPEAT_NANOS : topic.answers == 0 ? Math.min(pause, LONGEST_WAIT_FOR_MORE_NANOS) : pause;
         topic.dueNanos = nowNanos + wait - random.nextLong(wait / 8);

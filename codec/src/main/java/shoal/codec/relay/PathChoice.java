@@ -1,11 +1,13 @@
 package shoal.codec.relay;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Machine;
 
@@ -101,9 +103,8 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
     private static final long ROUND_TRIP_WINDOW = 10_000 * MILLI;
 
     /** Linux keeps an unanswered UDP flow for 30 seconds. */
-    private static final long FIRST_SILENCE = 33_000 * MILLI;
+    private static final Backoff SILENCES = Backoff.of(Duration.ofSeconds(33), Duration.ofMinutes(5));
 
-    private static final long LONGEST_SILENCE = 300_000 * MILLI;
     private static final long LATEST_PUNCH = 5_000 * MILLI;
     private static final int CLOCK_SAMPLES = 3;
     private static final int LARGE_TRIES = 3;
@@ -378,8 +379,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
             long at = now + current.roundTrip + GRACE;
             effects.add(new Effect.AskToPunch(at + clockOffset));
             punch(at);
-            long silence = FIRST_SILENCE << Math.clamp(failedPunches++ - 2, 0, 4);
-            nextPunchAt = at + TRY_FOR + Math.min(silence, LONGEST_SILENCE);
+            nextPunchAt = at + TRY_FOR + SILENCES.nanos(failedPunches++ - 2);
             clockSamples = 0;
             clockRoundTrip = NEVER;
         }

@@ -2,6 +2,7 @@ package shoal.codec.relay;
 
 import java.util.ArrayList;
 import java.util.List;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Machine;
 
 /**
@@ -59,8 +60,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
     /** QUIC repeats a lost first packet after one second. */
     private static final long TCP_AFTER = 1_500 * MILLI;
 
-    private static final long FIRST_PAUSE = 500 * MILLI;
-    private static final long LONGEST_PAUSE = 15_000 * MILLI;
+    private static final Backoff PAUSES = new Backoff(500 * MILLI, 15_000 * MILLI);
     private static final long UDP_AGAIN = 60_000 * MILLI;
 
     private final List<Effect> effects = new ArrayList<>();
@@ -70,7 +70,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
     private boolean dialsTcp;
     private long udpAt = NEVER;
     private long tcpAt = NEVER;
-    private long pause = FIRST_PAUSE;
+    private int failures;
     private long boundAt;
     private long adoptedAt;
     private long unansweredSince = NEVER;
@@ -88,12 +88,12 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
                 unansweredSince = NEVER;
                 silent = false;
                 if (moved) { // QUIC follows only a few changes of a client's address.
-                    udpAt = Math.min(udpAt, now + FIRST_PAUSE);
+                    udpAt = Math.min(udpAt, now + PAUSES.firstNanos());
                 }
             }
             case Input.Closed() -> {
                 registered = false;
-                udpAt = Math.max(now, adoptedAt + FIRST_PAUSE);
+                udpAt = Math.max(now, adoptedAt + PAUSES.firstNanos());
                 tcpAt = overTcp ? udpAt : tcpAt;
             }
             case Input.Busy() -> busyUntil = now + BUSY_FOR;
@@ -145,7 +145,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
         silent = false;
         unansweredSince = NEVER;
         boundAt = now;
-        pause = FIRST_PAUSE;
+        failures = 0;
         tcpAt = NEVER;
         udpAt = tcp ? now + UDP_AGAIN : NEVER;
         effects.add(new Effect.Adopt(tcp));
@@ -159,8 +159,8 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
         if (dialsUdp || dialsTcp || tcpAt != NEVER && !works()) {
             return;
         }
-        udpAt = now + (works() && overTcp ? UDP_AGAIN : pause);
-        pause = Math.min(2 * pause, LONGEST_PAUSE);
+        udpAt = now + (works() && overTcp ? UDP_AGAIN : PAUSES.nanos(failures));
+        failures++;
         if (!registered) {
             effects.add(new Effect.Unavailable());
         }

@@ -1,6 +1,8 @@
 package shoal.codec.swarm;
 
+import java.time.Duration;
 import java.util.Arrays;
+import shoal.codec.base.Backoff;
 
 /**
  * A download's measurements of one source: rate, delay and failures. They determine its request window and its backoff.
@@ -29,8 +31,7 @@ public final class PeerScore {
 
     private static final int ROUNDS = 8;
     private static final double RATE_MEMORY_NANOS = 1e9;
-    private static final long FIRST_BACKOFF_NANOS = 1_000_000_000L;
-    private static final int MAX_DOUBLINGS = 6;
+    private static final Backoff BACKOFF = Backoff.of(Duration.ofSeconds(1), Duration.ofSeconds(64));
 
     private final double[] rounds = new double[ROUNDS];
     private int nextRound;
@@ -103,7 +104,7 @@ public final class PeerScore {
 
     /** Records a timeout or refusal. The backoff doubles each time, from 1 s to 64 s. */
     void failed(long nowNanos) {
-        backoffUntilNanos = nowNanos + (FIRST_BACKOFF_NANOS << Math.min(failures, MAX_DOUBLINGS));
+        backoffUntilNanos = nowNanos + BACKOFF.nanos(failures);
         failures++;
     }
 

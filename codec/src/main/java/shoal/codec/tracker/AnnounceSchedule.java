@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Machine;
 
 /**
@@ -14,9 +15,8 @@ public final class AnnounceSchedule implements Machine<AnnounceSchedule.Input, A
     private static final long SECOND = 1_000_000_000L;
     private static final long USUAL_INTERVAL_SECONDS = 1_800;
     private static final long USUAL_MIN_INTERVAL_SECONDS = 30;
-    private static final long FIRST_RETRY_NANOS = 2 * SECOND;
-    private static final long FIRST_RETRY_AFTER_REFUSAL_NANOS = 30 * SECOND;
-    private static final long LAST_RETRY_NANOS = 900 * SECOND;
+    private static final Backoff RETRIES = new Backoff(2 * SECOND, 900 * SECOND);
+    private static final Backoff RETRIES_AFTER_REFUSAL = new Backoff(30 * SECOND, 900 * SECOND);
 
     public sealed interface Input {}
 
@@ -99,8 +99,7 @@ public final class AnnounceSchedule implements Machine<AnnounceSchedule.Input, A
 
     private void backOff(boolean refused, long nowNanos) {
         underWay = null;
-        long first = refused ? FIRST_RETRY_AFTER_REFUSAL_NANOS : FIRST_RETRY_NANOS;
-        long pause = Math.min(LAST_RETRY_NANOS, first << Math.min(failures++, 10));
+        long pause = (refused ? RETRIES_AFTER_REFUSAL : RETRIES).nanos(failures++);
         // The jitter keeps the torrents of one process from coming back together.
         dueNanos = nowNanos + pause + random.nextLong(pause / 4);
         earliestNanos = refused ? dueNanos : nowNanos + Math.min(pause, USUAL_MIN_INTERVAL_SECONDS * SECOND);

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Machine;
 
 /**
@@ -20,7 +21,7 @@ public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T
     static final long PING = Duration.ofSeconds(20).toNanos();
     static final long MIN_INTERVAL = Duration.ofSeconds(10).toNanos();
 
-    private static final long FIRST_PAUSE = Duration.ofSeconds(1).toNanos();
+    private static final Backoff PAUSES = new Backoff(Duration.ofSeconds(1).toNanos(), LONGEST_PAUSE);
     private static final long UNANSWERED = Duration.ofSeconds(30).toNanos();
     private static final long MAX_INTERVAL = Duration.ofMinutes(30).toNanos();
 
@@ -74,7 +75,7 @@ public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T
     private final Map<T, Entry> torrents = new LinkedHashMap<>();
     private State state = State.DOWN;
     private long connectAt;
-    private long pause = FIRST_PAUSE;
+    private int failures;
     private long paidUntil;
     private long pingAt;
     private boolean awaitsPong;
@@ -99,7 +100,7 @@ public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T
                 }
             }
             case Replied(T torrent, long interval, long minInterval) -> {
-                pause = FIRST_PAUSE;
+                failures = 0;
                 Entry entry = torrents.get(torrent);
                 if (entry != null && entry.event == AnnounceEvent.NONE) {
                     entry.minInterval = Math.clamp(minInterval, MIN_INTERVAL, MAX_INTERVAL);
@@ -134,8 +135,7 @@ public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T
 
     private void down(long now) {
         state = State.DOWN;
-        connectAt = now + pause;
-        pause = Math.min(2 * pause, LONGEST_PAUSE);
+        connectAt = now + PAUSES.nanos(failures++);
     }
 
     private void act(long now, List<Effect<T>> effects) {

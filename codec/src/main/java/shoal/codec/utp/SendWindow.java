@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 
 /**
  * The packets that are sent and not acknowledged: which are lost, and how many more may go. A packet is lost when a
@@ -226,7 +227,7 @@ final class SendWindow {
         long first = roundTripNanos < 0
                 ? FIRST_TIMEOUT_NANOS
                 : Math.max(MIN_TIMEOUT_NANOS, roundTripNanos + 4 * deviationNanos);
-        return timeoutFromNanos + Math.min(MAX_TIMEOUT_NANOS, first << Math.min(timeouts, 4));
+        return timeoutFromNanos + new Backoff(first, MAX_TIMEOUT_NANOS).nanos(timeouts);
     }
 
     private long overdueNanos() {

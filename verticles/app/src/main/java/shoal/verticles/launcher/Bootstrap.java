@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
@@ -28,8 +29,7 @@ import shoal.verticles.quic.QuicEndpoint;
  */
 final class Bootstrap {
     private static final Logger LOG = LoggerFactory.getLogger(Bootstrap.class);
-    private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
-    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(3);
+    private static final Backoff PAUSES = Backoff.of(Duration.ofMillis(250), Duration.ofSeconds(3));
     private static final Duration ATTEMPT = Duration.ofSeconds(15);
 
     private Bootstrap() {}
@@ -69,7 +69,7 @@ final class Bootstrap {
                             || bootstrap.contains(relay)
                             || bootstrap.stream().anyMatch(each -> each.peer() != null))
                     .toList());
-            Duration pause = FIRST_PAUSE;
+            int failures = 0;
             boolean saidSo = false;
             while (true) {
                 var reasons = new ArrayList<String>();
@@ -113,8 +113,7 @@ final class Bootstrap {
                             String.join(" ", reasons));
                     saidSo = true;
                 }
-                TimeUnit.NANOSECONDS.sleep(Math.min(left, pause.toNanos()));
-                pause = pause.multipliedBy(2).compareTo(LONGEST_PAUSE) < 0 ? pause.multipliedBy(2) : LONGEST_PAUSE;
+                TimeUnit.NANOSECONDS.sleep(Math.min(left, PAUSES.nanos(failures++)));
             }
         } finally {
             vertx.close();

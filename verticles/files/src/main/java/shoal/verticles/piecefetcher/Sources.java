@@ -13,6 +13,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
@@ -32,8 +33,11 @@ import shoal.verticles.peer.Peers;
  */
 final class Sources {
     private static final long MILLI = 1_000_000L;
-    private static final long FIRST_RETRY_NANOS = 500 * MILLI;
-    private static final int MAX_RETRY_DOUBLINGS = 5;
+    private static final Backoff RETRIES = Backoff.of(Duration.ofMillis(500), Duration.ofSeconds(16));
+
+    /** So many failures lead to the longest pause. */
+    private static final int MANY_FAILURES = 5;
+
     /** A source whose retry is due within this time has only just disconnected. */
     private static final long SOON_NANOS = 2_000 * MILLI;
 
@@ -207,7 +211,7 @@ final class Sources {
                     context.runOnContext(_ -> {
                         if (!over && source.seed == seed) {
                             source.useless = forLong;
-                            source.failures += forLong ? MAX_RETRY_DOUBLINGS : 0;
+                            source.failures += forLong ? MANY_FAILURES : 0;
                             source.nextTryNanos =
                                     Math.max(source.nextTryNanos, MachineDriver.nowNanos() + pause.toNanos());
                             drop(source, why);
@@ -282,9 +286,8 @@ final class Sources {
         boolean wasJoined = source.joined;
         source.reset();
         source.lastWord = why;
-        source.nextTryNanos = Math.max(
-                source.nextTryNanos,
-                MachineDriver.nowNanos() + (FIRST_RETRY_NANOS << Math.min(source.failures++, MAX_RETRY_DOUBLINGS)));
+        source.nextTryNanos =
+                Math.max(source.nextTryNanos, MachineDriver.nowNanos() + RETRIES.nanos(source.failures++));
         listener.left(source, wasJoined);
     }
 
@@ -298,7 +301,7 @@ final class Sources {
 
     /** Drops it for the longest pause. */
     void dropForLong(Source source, String why) {
-        source.failures += MAX_RETRY_DOUBLINGS;
+        source.failures += MANY_FAILURES;
         drop(source, why);
     }
 

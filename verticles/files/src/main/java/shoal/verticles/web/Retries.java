@@ -5,13 +5,14 @@ import java.io.InterruptedIOException;
 import java.nio.file.FileSystemException;
 import java.time.Duration;
 import java.util.function.Consumer;
+import shoal.codec.base.Backoff;
 
 /** Decides whether a failed request is tried again, and waits: as long as the server asks, or with exponential backoff. */
 public final class Retries {
     /** The hub counts requests in windows of five minutes. */
     private static final long MAX_WAIT_SECONDS = 310;
 
-    private static final long FIRST_BACKOFF_MILLIS = 400;
+    private static final Backoff PAUSES = Backoff.of(Duration.ofMillis(400), Duration.ofSeconds(MAX_WAIT_SECONDS));
 
     private final int attempts;
     private final Sleeper sleeper;
@@ -50,8 +51,7 @@ public final class Retries {
             notes.accept(line);
         }
         try {
-            sleeper.sleep(
-                    asked > 0 ? Duration.ofSeconds(asked) : Duration.ofMillis(FIRST_BACKOFF_MILLIS << (failures - 1)));
+            sleeper.sleep(asked > 0 ? Duration.ofSeconds(asked) : Duration.ofNanos(PAUSES.nanos(failures - 1)));
         } catch (InterruptedException interrupted) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted");

@@ -22,6 +22,7 @@ import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageHelpers;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -49,10 +50,9 @@ final class Leading implements Membership {
     private static final Duration INVITATION = Duration.ofSeconds(3);
 
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
-    private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    /** A mesh that has held for this long starts the pauses afresh. */
-    private static final long LONGEST_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(2);
+    /** A mesh that has held for the longest pause starts them afresh. */
+    private static final Backoff PAUSES = Backoff.of(Duration.ofMillis(250), Duration.ofMinutes(2));
 
     private final Surroundings around;
     private final Assignment group;
@@ -70,7 +70,7 @@ final class Leading implements Membership {
     private @Nullable GroupLeader leader;
     private boolean busy;
     private boolean ended;
-    private long pauseNanos = FIRST_PAUSE_NANOS;
+    private int breaks;
     private long nextNanos = System.nanoTime();
     private long linkedNanos = System.nanoTime();
 
@@ -218,8 +218,8 @@ final class Leading implements Membership {
     }
 
     private void broke(MeshException lost) {
-        if (System.nanoTime() - linkedNanos > LONGEST_PAUSE_NANOS) {
-            pauseNanos = FIRST_PAUSE_NANOS;
+        if (System.nanoTime() - linkedNanos > PAUSES.longestNanos()) {
+            breaks = 0;
         }
         failed(lost);
     }
@@ -231,8 +231,7 @@ final class Leading implements Membership {
                     group.layers(),
                     Bounds.printable(String.valueOf(failure.getMessage())));
         }
-        nextNanos = System.nanoTime() + pauseNanos;
-        pauseNanos = Math.min(LONGEST_PAUSE_NANOS, 2 * pauseNanos);
+        nextNanos = System.nanoTime() + PAUSES.nanos(breaks++);
     }
 
     private boolean isDue(int rank) {

@@ -2,12 +2,14 @@ package shoal.verticles.torrent;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.verticles.driver.MachineDriver;
@@ -19,8 +21,7 @@ import shoal.verticles.driver.MachineDriver;
 final class OnePeerFetch {
     private static final int WINDOW = 16;
     private static final long STALL_NANOS = 5_000_000_000L;
-    private static final long FIRST_TURN_NANOS = 20_000_000_000L;
-    private static final long LONGEST_TURN_NANOS = 640_000_000_000L;
+    private static final Backoff TURNS = Backoff.of(Duration.ofSeconds(20), Duration.ofSeconds(640));
     private static final long PAUSE_NANOS = 5_000_000_000L;
     private static final long BAN_NANOS = 600_000_000_000L;
 
@@ -47,7 +48,7 @@ final class OnePeerFetch {
     private int asked;
     private long heardNanos;
     private long begunNanos;
-    private long turnNanos = FIRST_TURN_NANOS;
+    private int expiredTurns;
 
     OnePeerFetch(TorrentSwarm swarm, Subject subject) {
         this.swarm = swarm;
@@ -66,10 +67,10 @@ final class OnePeerFetch {
     void tick(long nowNanos) {
         PeerSession slow = peer;
         if (slow != null
-                && nowNanos - begunNanos > turnNanos
+                && nowNanos - begunNanos > TURNS.nanos(expiredTurns)
                 && swarm.connections.sessions().stream()
                         .anyMatch(other -> other != slow && subject.chunkCount(other) > 0)) {
-            turnNanos = Math.min(2 * turnNanos, LONGEST_TURN_NANOS);
+            expiredTurns++;
             giveUp(slow);
         }
         askOn();
