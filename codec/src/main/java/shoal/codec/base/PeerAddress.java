@@ -70,20 +70,12 @@ public record PeerAddress(String compact) {
     }
 
     public boolean isLoopback() {
-        return isV6() ? compact.startsWith("\0".repeat(15) + "\1") : compact.charAt(0) == 127;
+        return AddressScope.of(ip()) == AddressScope.LOOPBACK;
     }
 
     /** Whether it is a loopback, private or link-local address, or one that carriers and VPNs use inside (RFC 6598). */
     public boolean isLocal() {
-        int first = word(0);
-        return isLoopback()
-                || (isV6()
-                        ? first >> 9 == 0xfc00 >> 9 || first >> 7 == 0xfe80 >> 7
-                        : first >> 8 == 10
-                                || first >> 4 == 0xac1
-                                || first == 0xc0a8
-                                || first == 0xa9fe
-                                || first >> 6 == 0x6440 >> 6);
+        return AddressScope.of(ip()).isLocal();
     }
 
     /** Whether another address may be learned from this one, or told to it. The internet must not steer a machine into its own network. */
@@ -93,8 +85,7 @@ public record PeerAddress(String compact) {
 
     /** Whether one machine can listen there: it has a port, and is not an unspecified, multicast, reserved or IPv4-mapped address. */
     public boolean isUnicast() {
-        int first = compact.charAt(0);
-        return port() != 0 && (isV6() ? isLoopback() || first != 0 && first != 0xff : first != 0 && first < 224);
+        return port() != 0 && AddressScope.of(ip()) != AddressScope.NONE;
     }
 
     public String host() {

@@ -3,6 +3,7 @@ package shoal.verticles.lan;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
+import shoal.codec.base.AddressScope;
 
 /** One way to have one UDP port of this machine forwarded by one router. */
 interface MappingProtocol {
@@ -25,14 +26,7 @@ interface MappingProtocol {
     }
 
     static void requirePublic(Gateway gateway, InetAddress outer) throws BehindAnotherException {
-        boolean isCarriers = Subnet.of(InetAddress.ofLiteral("100.64.0.0"), 10).contains(outer) // RFC 6598
-                || Subnet.of(InetAddress.ofLiteral("192.0.0.0"), 29).contains(outer); // DS-Lite, RFC 7335
-        if (isCarriers
-                || outer.isSiteLocalAddress()
-                || outer.isAnyLocalAddress()
-                || outer.isLoopbackAddress()
-                || outer.isLinkLocalAddress()
-                || outer.isMulticastAddress()) {
+        if (AddressScope.of(outer.getAddress()) != AddressScope.PUBLIC) {
             throw new BehindAnotherException(gateway, outer.getHostAddress());
         }
     }

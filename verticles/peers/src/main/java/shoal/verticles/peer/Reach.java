@@ -2,6 +2,7 @@ package shoal.verticles.peer;
 
 import java.net.InetAddress;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.AddressScope;
 import shoal.codec.base.Endpoint;
 
 /** Tells addresses of the internet from those of a home or of this machine. Nothing here asks a name server. */
@@ -21,9 +22,8 @@ public final class Reach {
 
     /** Whether no router of the public net stands before the address. */
     public static boolean isPrivate(InetAddress host) {
-        byte[] bytes = host.getAddress();
-        boolean uniqueLocal = bytes.length == 16 && (bytes[0] & 0xfe) == 0xfc; // RFC 4193
-        return host.isLoopbackAddress() || host.isSiteLocalAddress() || host.isLinkLocalAddress() || uniqueLocal;
+        AddressScope scope = AddressScope.of(host.getAddress());
+        return scope.isLocal() && scope != AddressScope.SHARED;
     }
 
     /** A host name counts as public, since a user chose to advertise it. */
@@ -32,9 +32,7 @@ public final class Reach {
         if (literal == null) {
             return !namesThisMachine(address);
         }
-        byte[] bytes = literal.getAddress();
-        boolean ofCarrier = bytes.length == 4 && bytes[0] == 100 && (bytes[1] & 0xc0) == 64; // RFC 6598
-        return !(isPrivate(literal) || literal.isAnyLocalAddress() || ofCarrier);
+        return AddressScope.of(literal.getAddress()) == AddressScope.PUBLIC;
     }
 
     private static @Nullable InetAddress literal(Endpoint address) {

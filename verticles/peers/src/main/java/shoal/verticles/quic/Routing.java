@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.AddressScope;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -205,10 +206,11 @@ final class Routing {
             if (address != null
                     && address.getPort() != 0
                     && !Ip.isAlias(address)
-                    && !address.getAddress().isAnyLocalAddress()
-                    && !address.getAddress().isMulticastAddress()
-                    && !address.getAddress().isLinkLocalAddress()
-                    && address.getAddress().isLoopbackAddress() == onLoopback) {
+                    && switch (AddressScope.of(address.getAddress().getAddress())) {
+                        case LOOPBACK -> onLoopback;
+                        case PRIVATE, SHARED, PUBLIC -> !onLoopback;
+                        case LINK_LOCAL, NONE -> false;
+                    }) {
                 kept.add(Ip.endpoint(address));
             }
         }
