@@ -1,10 +1,6 @@
 package shoal.codec.mainline;
 
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
-import java.security.Signature;
-import java.security.spec.X509EncodedKeySpec;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -12,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.SignatureScheme;
 import shoal.codec.metainfo.Bencode;
 
 /**
@@ -111,16 +108,9 @@ final class ItemStore {
                 .putBytes(HexFormat.of().parseHex(X509_PREFIX))
                 .putBytes(bytes(item.key))
                 .toBytes();
-        try {
-            var verifier = Signature.getInstance("Ed25519");
-            verifier.initVerify(KeyFactory.getInstance("Ed25519").generatePublic(new X509EncodedKeySpec(x509)));
-            verifier.update(bytes(signed));
-            return item.key.length() == KEY_BYTES
-                    && item.signature.length() == 2 * KEY_BYTES
-                    && verifier.verify(bytes(item.signature));
-        } catch (GeneralSecurityException notAKeyOrSignature) {
-            return false;
-        }
+        return item.key.length() == KEY_BYTES
+                && item.signature.length() == 2 * KEY_BYTES
+                && SignatureScheme.ED25519.verifies(x509, bytes(signed), bytes(item.signature));
     }
 
     private @Nullable Item live(Hash160 target, long nowNanos) {

@@ -1,10 +1,6 @@
 package shoal.codec.member;
 
 import java.nio.ByteBuffer;
-import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
-import java.security.Signature;
-import java.security.spec.X509EncodedKeySpec;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
@@ -12,6 +8,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.SignatureScheme;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SignedRecord;
 
@@ -78,14 +75,6 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
     }
 
     private boolean verifies(Purpose purpose) {
-        try {
-            var verifier = Signature.getInstance("SHA256withECDSA");
-            verifier.initVerify(
-                    KeyFactory.getInstance("EC").generatePublic(new X509EncodedKeySpec(Frame.copy(publicKey))));
-            verifier.update(purpose.before(content));
-            return verifier.verify(Frame.copy(signature));
-        } catch (GeneralSecurityException notAKeyOrSignature) {
-            return false;
-        }
+        return SignatureScheme.ECDSA.verifies(Frame.copy(publicKey), purpose.before(content), Frame.copy(signature));
     }
 }

@@ -2,12 +2,9 @@ package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
 
-import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
-import java.security.Signature;
-import java.security.spec.X509EncodedKeySpec;
 import java.util.Arrays;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.SignatureScheme;
 
 /**
  * A {@link ProviderRecord} with its provider's public key (SubjectPublicKeyInfo, P-256) and ECDSA signature (SHA-256, DER)
@@ -37,17 +34,8 @@ public record SignedRecord(ProviderRecord record, byte[] publicKey, byte[] signa
 
     /** Whether the key is the provider's and signed just these bytes. Says nothing about time. */
     public boolean isAuthentic() {
-        if (!NodeId.ofPublicKey(publicKey).equals(record.provider().id())) {
-            return false;
-        }
-        try {
-            var verifier = Signature.getInstance("SHA256withECDSA");
-            verifier.initVerify(KeyFactory.getInstance("EC").generatePublic(new X509EncodedKeySpec(publicKey)));
-            verifier.update(record.toBytes());
-            return verifier.verify(signature);
-        } catch (GeneralSecurityException notAKeyOrSignature) {
-            return false;
-        }
+        return NodeId.ofPublicKey(publicKey).equals(record.provider().id())
+                && SignatureScheme.ECDSA.verifies(publicKey, record.toBytes(), signature);
     }
 
     @Override
