@@ -36,7 +36,9 @@ public sealed interface Frame {
     int MAX_RECORDS = 64;
 
     /** The kind of message. */
-    FrameType type();
+    default FrameType type() {
+        return FrameType.of(this);
+    }
 
     /** What remains in one of a frame's buffers, as an array of the caller's; the buffer's position stays. */
     static byte[] copy(ByteBuffer buffer) {
@@ -87,11 +89,6 @@ public sealed interface Frame {
             requireRange("endpoints", endpoints.size(), 0, Contact.MAX_ENDPOINTS);
             endpoints = List.copyOf(endpoints);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.HELLO;
-        }
     }
 
     /**
@@ -132,11 +129,6 @@ public sealed interface Frame {
             endpoints = List.copyOf(endpoints);
             busMembers = List.copyOf(busMembers);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.WELCOME;
-        }
     }
 
     /** The answer to any question that can't be answered; the last frame of its stream where the stream is one question. */
@@ -144,38 +136,18 @@ public sealed interface Frame {
         public Refused {
             requireText("message", message, MAX_TEXT_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.REFUSED;
-        }
     }
 
     // -------------------------------------------------------------------------------------------------- DHT
 
     /** Are you there? */
-    record Ping() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.PING;
-        }
-    }
+    record Ping() implements Frame {}
 
     /** I am. */
-    record Pong() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.PONG;
-        }
-    }
+    record Pong() implements Frame {}
 
     /** Asks for the contacts closest to a target (Kademlia paper, section 2.3). */
-    record FindNode(Hash256 target) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.FIND_NODE;
-        }
-    }
+    record FindNode(Hash256 target) implements Frame {}
 
     /** The closest contacts that the answerer knows, closest first. */
     record Nodes(List<Contact> contacts) implements Frame {
@@ -183,20 +155,10 @@ public sealed interface Frame {
             requireRange("contacts", contacts.size(), 0, MAX_CONTACTS);
             contacts = List.copyOf(contacts);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.NODES;
-        }
     }
 
     /** Asks for the providers of a key. */
-    record FindProviders(Hash256 key) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.FIND_PROVIDERS;
-        }
-    }
+    record FindProviders(Hash256 key) implements Frame {}
 
     /** The records under the key, and contacts closer to it. */
     record Providers(List<SignedRecord> records, List<Contact> closer) implements Frame {
@@ -206,38 +168,18 @@ public sealed interface Frame {
             records = List.copyOf(records);
             closer = List.copyOf(closer);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PROVIDERS;
-        }
     }
 
     /** Asks to keep a record until it expires. */
-    record AddProvider(SignedRecord record) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.ADD_PROVIDER;
-        }
-    }
+    record AddProvider(SignedRecord record) implements Frame {}
 
     /** Whether the record is kept now. */
-    record ProviderAdded(boolean kept) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.PROVIDER_ADDED;
-        }
-    }
+    record ProviderAdded(boolean kept) implements Frame {}
 
     // ----------------------------------------------------------------------------------------------- PIECES
 
     /** Asks which files the peer seeds. */
-    record ListFiles() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.LIST_FILES;
-        }
-    }
+    record ListFiles() implements Frame {}
 
     /** One seeded file. */
     record FileEntry(Hash256 infoHash, Hash256 piecesRoot, String name, long size) {
@@ -255,20 +197,10 @@ public sealed interface Frame {
             requireRange("files", files.size(), 0, MAX_FILES);
             files = List.copyOf(files);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.FILE_LIST;
-        }
     }
 
     /** Asks for a file's metadata by its info-hash or its pieces root. */
-    record RequestMetadata(Hash256 hash) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.REQUEST_METADATA;
-        }
-    }
+    record RequestMetadata(Hash256 hash) implements Frame {}
 
     /**
      * A file's metadata (BEP 52).
@@ -288,20 +220,10 @@ public sealed interface Frame {
             info = info.asReadOnlyBuffer();
             pieceLayer = pieceLayer.asReadOnlyBuffer();
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.METADATA;
-        }
     }
 
     /** Asks which pieces of a file the peer holds, and to be told of each further one on this stream. */
-    record Follow(Hash256 piecesRoot) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.FOLLOW;
-        }
-    }
+    record Follow(Hash256 piecesRoot) implements Frame {}
 
     /** The verified pieces that the sender holds: one bit a piece, the first piece in the highest bit of the first byte. */
     record Holding(Hash256 piecesRoot, ByteBuffer bitfield) implements Frame {
@@ -310,11 +232,6 @@ public sealed interface Frame {
         public Holding {
             requireRange("bitfield size", bitfield.remaining(), 0, MAX_BITFIELD_BYTES);
             bitfield = bitfield.asReadOnlyBuffer();
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.HOLDING;
         }
     }
 
@@ -335,11 +252,6 @@ public sealed interface Frame {
             }
             return runs;
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.HAVE;
-        }
     }
 
     /**
@@ -351,11 +263,6 @@ public sealed interface Frame {
             requireRange("first piece", firstPiece, 0, 8 * Holding.MAX_BITFIELD_BYTES);
             requireRange("piece count", pieceCount, 1, 8 * Holding.MAX_BITFIELD_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PLACED;
-        }
     }
 
     /** Other peers that follow the same file at the sender, and take connections; unasked, and again when there are more. */
@@ -363,11 +270,6 @@ public sealed interface Frame {
         public Followers {
             requireRange("contacts", contacts.size(), 1, MAX_CONTACTS);
             contacts = List.copyOf(contacts);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.FOLLOWERS;
         }
     }
 
@@ -380,11 +282,6 @@ public sealed interface Frame {
             requireRange("first block", firstBlock, 0, 1L << 46);
             requireRange("block count", blockCount, 1, MAX_BLOCKS);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.REQUEST_PIECE;
-        }
     }
 
     /** The blocks asked for, all of them. */
@@ -395,31 +292,16 @@ public sealed interface Frame {
             requireRange("first block", firstBlock, 0, 1L << 46);
             requireRange("data size", data.remaining(), 1, MAX_DATA_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PIECE_DATA;
-        }
     }
 
     /** The blocks asked for won't come. */
-    record PieceRefused(Hash256 piecesRoot, long firstBlock, ErrorCode code) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.PIECE_REFUSED;
-        }
-    }
+    record PieceRefused(Hash256 piecesRoot, long firstBlock, ErrorCode code) implements Frame {}
 
     /** Withdraws a {@link RequestPiece} that may not have been answered yet. */
     record CancelRequest(Hash256 piecesRoot, long firstBlock, int blockCount) implements Frame {
         public CancelRequest {
             requireRange("first block", firstBlock, 0, 1L << 46);
             requireRange("block count", blockCount, 1, RequestPiece.MAX_BLOCKS);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.CANCEL_REQUEST;
         }
     }
 
@@ -431,11 +313,6 @@ public sealed interface Frame {
             requireRange("stage", head.stage(), 0, 0);
             requireRange("tokens", tokens.size(), head.tokenCount(), head.tokenCount());
             tokens = List.copyOf(tokens);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.TOKEN_BATCH;
         }
     }
 
@@ -464,11 +341,6 @@ public sealed interface Frame {
             long size = (long) head.tokenCount() * activationType.sizeBytes(hiddenSize);
             requireRange("values", values.remaining(), size, size);
             requireRange("values", size, 1, MAX_VALUES_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ACTIVATION;
         }
     }
 
@@ -522,11 +394,6 @@ public sealed interface Frame {
                 long pipeline, Epoch epoch, int microBatch, List<Integer> busyMicros, List<SampledToken> tokens) {
             this(pipeline, epoch, microBatch, busyMicros, tokens, List.of());
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.TOKENS_SAMPLED;
-        }
     }
 
     /** The tokens that may follow a session's last chosen one. */
@@ -558,11 +425,6 @@ public sealed interface Frame {
         public OpenSequence next() {
             return new OpenSequence(pipeline, epoch, stage + 1, session, promptSize, state, sampling);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.OPEN_SEQUENCE;
-        }
     }
 
     /**
@@ -585,11 +447,6 @@ public sealed interface Frame {
         public SequenceTokens next() {
             return new SequenceTokens(pipeline, epoch, stage + 1, session, firstPosition, tokens);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.SEQUENCE_TOKENS;
-        }
     }
 
     /**
@@ -599,11 +456,6 @@ public sealed interface Frame {
     record Replay(BatchHead head) implements Frame, ToStage {
         public Replay {
             requireRange("last stage", head.lastStage(), head.stage() + 1, GenerationStarted.MAX_STAGES - 1);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.REPLAY;
         }
     }
 
@@ -618,11 +470,6 @@ public sealed interface Frame {
         public Release {
             requireRange("sessions", sessions.size(), 1, MAX_SESSIONS);
             sessions = List.copyOf(sessions);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.RELEASE;
         }
     }
 
@@ -661,11 +508,6 @@ public sealed interface Frame {
         public int end() {
             return firstPosition + positions;
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.KEY_VALUES;
-        }
     }
 
     /**
@@ -695,22 +537,12 @@ public sealed interface Frame {
             requireRange("offset", offset, 0, size - bytes.remaining());
             requireText("order", order, KeyValues.MAX_ORDER_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.SNAPSHOT_PART;
-        }
     }
 
     /** A stage sends this back to the coordinator unchanged, once it has all that came before it on the stream. */
     record Barrier(long pipeline, Epoch epoch, int stage, int number) implements Frame, ToStage, FromStage {
         public Barrier {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.BARRIER;
         }
     }
 
@@ -720,12 +552,8 @@ public sealed interface Frame {
      *
      * @param withDecode false at the first token, when only the prefill is complete
      */
-    record ExportSpans(long pipeline, long session, TraceContext parent, boolean withDecode) implements Frame, ToStage {
-        @Override
-        public FrameType type() {
-            return FrameType.EXPORT_SPANS;
-        }
-    }
+    record ExportSpans(long pipeline, long session, TraceContext parent, boolean withDecode)
+            implements Frame, ToStage {}
 
     /**
      * The coordinator names to a stage the node that stands by for it, which gets copies of its keys and values while there is nothing
@@ -737,11 +565,6 @@ public sealed interface Frame {
             long pipeline, Epoch epoch, int stage, @Nullable Contact to) implements Frame, ToStage {
         public CopyTo {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.COPY_TO;
         }
     }
 
@@ -758,11 +581,6 @@ public sealed interface Frame {
             requireText("message", message, MAX_TEXT_BYTES);
             sessions = List.copyOf(sessions);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.STAGE_FAILED;
-        }
     }
 
     /**
@@ -777,11 +595,6 @@ public sealed interface Frame {
             requireRange("stage", stage, 0, GenerationStarted.MAX_STAGES - 1);
             requireRange("experts", announced.size(), 0, ExpertReport.MAX_EXPERTS);
             announced = List.copyOf(announced);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EXPERT_WISH;
         }
     }
 
@@ -809,22 +622,12 @@ public sealed interface Frame {
             resumed = List.copyOf(resumed);
             usage = List.copyOf(usage);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EXPERT_REPORT;
-        }
     }
 
     /** Texts on their way through an embedding model. @param input little-endian: 32-bit token ids for stage 0, else an F32 row for each token */
     record Embed(TextBatchHead head, ByteBuffer input) implements Frame, ToStage {
         public Embed {
             requireRange("input", input.remaining(), 1, Activation.MAX_VALUES_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EMBED;
         }
     }
 
@@ -833,11 +636,6 @@ public sealed interface Frame {
         public Embedded {
             requireRange("vectors", vectors.remaining(), 1, Activation.MAX_VALUES_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EMBEDDED;
-        }
     }
 
     /** A stage could not compute an {@link Embed}. */
@@ -845,11 +643,6 @@ public sealed interface Frame {
             implements Frame, FromStage {
         public EmbedFailed {
             requireText("message", message, MAX_TEXT_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EMBED_FAILED;
         }
     }
 
@@ -865,11 +658,6 @@ public sealed interface Frame {
         public Beat {
             requireRange("number", number, 0, Integer.MAX_VALUE);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.BEAT;
-        }
     }
 
     /**
@@ -884,40 +672,20 @@ public sealed interface Frame {
             requireRange("number", number, 0, Integer.MAX_VALUE);
             requireRange("wire port", wirePort, 0, 65_535);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.BEAT_BACK;
-        }
     }
 
     /** To a machine that wants to leave or to rest: nothing is computed on it any more. */
-    record Relieved(Epoch epoch) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RELIEVED;
-        }
-    }
+    record Relieved(Epoch epoch) implements Frame {}
 
     /** A machine's owner wants it for something else, or gives it back. */
-    record Rest(boolean rest) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.REST;
-        }
-    }
+    record Rest(boolean rest) implements Frame {}
 
     /**
      * To the owner: it is so.
      *
      * @param relieved whether its coordinators have taken their work back; false if none answered in time
      */
-    record Rested(Availability availability, boolean relieved) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RESTED;
-        }
-    }
+    record Rested(Availability availability, boolean relieved) implements Frame {}
 
     // --------------------------------------------------------------------------------------------- GENERATE
 
@@ -953,11 +721,6 @@ public sealed interface Frame {
         public Generate withSampling(Sampling other) {
             return new Generate(prompt, maxTokens, other, stop);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.GENERATE;
-        }
     }
 
     /** One stage of a running generation. */
@@ -972,11 +735,6 @@ public sealed interface Frame {
             requireRange("stages", stages.size(), 1, MAX_STAGES);
             promptTokens = List.copyOf(promptTokens);
             stages = List.copyOf(stages);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.GENERATION_STARTED;
         }
     }
 
@@ -1000,11 +758,6 @@ public sealed interface Frame {
             requireText("text", text, MAX_TEXT_BYTES * 16);
             requireRange("top log probabilities", top.size(), 0, Sampling.MAX_LOGPROBS);
             top = List.copyOf(top);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.GENERATED_TOKEN;
         }
     }
 
@@ -1033,11 +786,6 @@ public sealed interface Frame {
         public GenerationDone(StopReason stopped, String text, long firstTokenMicros, long totalMicros) {
             this(stopped, text, firstTokenMicros, totalMicros, true);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.GENERATION_DONE;
-        }
     }
 
     /**
@@ -1052,11 +800,6 @@ public sealed interface Frame {
         public AskPlan {
             requireRange("sequences", sequences, AS_CONFIGURED, MAX_SEQUENCES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ASK_PLAN;
-        }
     }
 
     /** The answer to {@link AskPlan}: a JSON object, as {@code PlanReport} tells it. */
@@ -1066,58 +809,28 @@ public sealed interface Frame {
         public Plan {
             requireText("plan", json, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PLAN;
-        }
     }
 
     /** A client that hears nothing asks why. It is a question of its own, since earlier clients fail on a frame that they don't know. */
-    record AskWaiting() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.ASK_WAITING;
-        }
-    }
+    record AskWaiting() implements Frame {}
 
     /** @param reason why no request can go on until a node joins; empty if that is not so */
     record Waiting(String reason) implements Frame {
         public Waiting {
             requireText("reason", reason, MAX_TEXT_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.WAITING;
-        }
     }
 
     /** Asks which sampling settings the coordinator's model recommends. */
-    record AskSampling() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.ASK_SAMPLING;
-        }
-    }
+    record AskSampling() implements Frame {}
 
     /** The answer to {@link AskSampling}. */
-    record SamplingDefaults(SamplingValues recommended) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.SAMPLING_DEFAULTS;
-        }
-    }
+    record SamplingDefaults(SamplingValues recommended) implements Frame {}
 
     // ---------------------------------------------------------------------------------------------- JOURNAL
 
     /** A coordinator that stands by wants to hear of the answers of a model. @param model pieces root of the whole model */
-    record FollowJournal(Hash256 model) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.FOLLOW_JOURNAL;
-        }
-    }
+    record FollowJournal(Hash256 model) implements Frame {}
 
     /**
      * The answer: this coordinator works for the model. What is under way comes now, then what happens.
@@ -1128,11 +841,6 @@ public sealed interface Frame {
         public JournalOpened {
             requireRange("term", term, 1, Integer.MAX_VALUE);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_OPENED;
-        }
     }
 
     /** From here on these compute. @param order names the order in which they add numbers: alike means the same bits */
@@ -1141,11 +849,6 @@ public sealed interface Frame {
             requireText("order", order, MAX_TEXT_BYTES);
             requireRange("stages", stages.size(), 1, GenerationStarted.MAX_STAGES);
             stages = List.copyOf(stages);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_PLACED;
         }
     }
 
@@ -1180,11 +883,6 @@ public sealed interface Frame {
             prompt = List.copyOf(prompt);
             stop = List.copyOf(stop);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_BEGUN;
-        }
     }
 
     /** The answer's next token. @param state with which the one behind it is chosen */
@@ -1196,11 +894,6 @@ public sealed interface Frame {
             requireRange("top log probabilities", top.size(), 0, Sampling.MAX_LOGPROBS);
             top = List.copyOf(top);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_TOKEN;
-        }
     }
 
     /** The answer is whole, or no client wants it any more. @param whole whether it is to be told once more if asked for */
@@ -1208,22 +901,12 @@ public sealed interface Frame {
         public JournalEnded {
             requireText("id", id, MAX_TEXT_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_ENDED;
-        }
     }
 
     /** So many frames behind {@link JournalOpened} have come; what a client is told waits for this. */
     record JournalHeard(long frames) implements Frame {
         public JournalHeard {
             requireRange("frames", frames, 0, Varint.MAX);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.JOURNAL_HEARD;
         }
     }
 
@@ -1248,31 +931,16 @@ public sealed interface Frame {
             requireText("user", user, MAX_TEXT_BYTES);
             requireRange("body", body.remaining(), 0, MAX_BODY_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.DOOR_ASK;
-        }
     }
 
     /** Gives the trace of the {@link DoorAsk} that follows. Only a peer with {@link Feature#TRACES} gets it. */
-    record DoorTrace(TraceContext parent) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.DOOR_TRACE;
-        }
-    }
+    record DoorTrace(TraceContext parent) implements Frame {}
 
     /** The answer begins. @param contentType as the header of that name, empty for none */
     record DoorHead(int status, String contentType) implements Frame {
         public DoorHead {
             requireRange("status", status, 100, 599);
             requireText("content type", contentType, MAX_TEXT_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.DOOR_HEAD;
         }
     }
 
@@ -1283,11 +951,6 @@ public sealed interface Frame {
         public DoorBytes {
             requireRange("bytes", bytes.remaining(), 0, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.DOOR_BYTES;
-        }
     }
 
     /**
@@ -1296,12 +959,7 @@ public sealed interface Frame {
      * @param salt {@link Hash256#ZERO} to be found by the node id. A process that takes no connections sends random bytes, so that it
      *     does not take the place of another one with the same key.
      */
-    record RelayRegister(Hash256 salt) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RELAY_REGISTER;
-        }
-    }
+    record RelayRegister(Hash256 salt) implements Frame {}
 
     /**
      * The relay agrees.
@@ -1309,44 +967,24 @@ public sealed interface Frame {
      * @param ticket names the registration in datagrams
      * @param key authenticates the datagrams that bind the ticket to an address
      */
-    record RelayRegistered(long ticket, Hash256 key) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RELAY_REGISTERED;
-        }
-    }
+    record RelayRegistered(long ticket, Hash256 key) implements Frame {}
 
     /**
      * Asks a relay to open a second UDP port, and to wait there for a datagram with the nonce.
      *
      * @param knock whether the relay first sends that datagram from there to the address that this connection comes from
      */
-    record RelayCheck(long nonce, boolean knock) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RELAY_CHECK;
-        }
-    }
+    record RelayCheck(long nonce, boolean knock) implements Frame {}
 
     /** The relay waits on this port, and has knocked from it if it was asked to. */
     record RelayChecking(int port) implements Frame {
         public RelayChecking {
             requireRange("port", port, 1, 65_535);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.RELAY_CHECKING;
-        }
     }
 
     /** The address from which the nonce came to the relay's second port. */
-    record RelayChecked(Endpoint observed) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.RELAY_CHECKED;
-        }
-    }
+    record RelayChecked(Endpoint observed) implements Frame {}
 
     /**
      * Tells the peer of a link where direct paths may lead. It is sent again when the addresses change.
@@ -1363,28 +1001,13 @@ public sealed interface Frame {
             own = List.copyOf(own);
             outer = List.copyOf(outer);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PATH_OFFER;
-        }
     }
 
     /** Both sides of a link begin to probe the other's outer addresses at this time of the receiver's clock. */
-    record PunchAt(long nanos) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.PUNCH_AT;
-        }
-    }
+    record PunchAt(long nanos) implements Frame {}
 
     /** Asks the peer to open a TCP connection to an address of the sender. */
-    record DialBack(Endpoint address) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.DIAL_BACK;
-        }
-    }
+    record DialBack(Endpoint address) implements Frame {}
 
     /**
      * @param failure why the connection was not made; empty if it was
@@ -1394,20 +1017,10 @@ public sealed interface Frame {
         public DialedBack {
             requireText("failure", failure, MAX_TEXT_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.DIALED_BACK;
-        }
     }
 
     /** A coordinator asks whether a node may be woken. The answer is a {@link WakeOffer}, or a {@link WakeDone} that says no. */
-    record AskWakeOffer() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.ASK_WAKE_OFFER;
-        }
-    }
+    record AskWakeOffer() implements Frame {}
 
     /** The MAC address that a magic packet must name, and the IPv4 subnet in which it must be sent. */
     record WakeOffer(long mac, int network, int prefixLength) implements Frame {
@@ -1423,46 +1036,21 @@ public sealed interface Frame {
             return HexFormat.ofDelimiter(":")
                     .formatHex(ByteBuffer.allocate(8).putLong(mac).array(), 2, 8);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.WAKE_OFFER;
-        }
     }
 
     /** A coordinator asks for a magic packet, which the receiver sends only if it is in that subnet. */
-    record WakeNeighbour(WakeOffer sleeper) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.WAKE_NEIGHBOUR;
-        }
-    }
+    record WakeNeighbour(WakeOffer sleeper) implements Frame {}
 
     /** The last frame of an answer: whether the packet was sent, or whether woken nodes have made the swarm ready. */
-    record WakeDone(boolean succeeded) implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.WAKE_DONE;
-        }
-    }
+    record WakeDone(boolean succeeded) implements Frame {}
 
     /** A request needs the nodes of this coordinator. */
-    record NeedNodes() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.NEED_NODES;
-        }
-    }
+    record NeedNodes() implements Frame {}
 
     /** Why a {@link NeedNodes} waits. */
     record WakingNodes(String reason) implements Frame {
         public WakingNodes {
             requireText("reason", reason, MAX_TEXT_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.WAKING_NODES;
         }
     }
 
@@ -1475,11 +1063,6 @@ public sealed interface Frame {
         public Prefix {
             requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PREFIX;
-        }
     }
 
     /** One {@code shoal.codec.prefix.PrefillMessage}. */
@@ -1488,11 +1071,6 @@ public sealed interface Frame {
 
         public Prefill {
             requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PREFILL;
         }
     }
 
@@ -1505,11 +1083,6 @@ public sealed interface Frame {
         public Group {
             requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.GROUP;
-        }
     }
 
     // ------------------------------------------------------------------------------------------------ AUDIT
@@ -1521,20 +1094,10 @@ public sealed interface Frame {
         public Audit {
             requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.AUDIT;
-        }
     }
 
     /** The {@link Generate} that follows on this stream is to get a {@link Receipt} before its {@link GenerationDone}. */
-    record WantReceipt() implements Frame {
-        @Override
-        public FrameType type() {
-            return FrameType.WANT_RECEIPT;
-        }
-    }
+    record WantReceipt() implements Frame {}
 
     /** An answer's signed receipt, as the JSON that {@code shoal verify} reads. */
     record Receipt(String json) implements Frame {
@@ -1542,11 +1105,6 @@ public sealed interface Frame {
 
         public Receipt {
             requireText("receipt", json, MAX_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.RECEIPT;
         }
     }
 
@@ -1558,11 +1116,6 @@ public sealed interface Frame {
 
         public Envelope {
             requireText("envelope", json, MAX_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ENVELOPE;
         }
     }
 
@@ -1587,11 +1140,6 @@ public sealed interface Frame {
             requireRange("endpoints", addresses.size(), 0, Contact.MAX_ENDPOINTS);
             addresses = List.copyOf(addresses);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.REDEEM;
-        }
     }
 
     /** The answer to {@link Redeem}: the signed membership, and the roster that lists it. */
@@ -1600,11 +1148,6 @@ public sealed interface Frame {
 
         public Admitted {
             requireRange("membership size", membership.remaining(), 1, MAX_MEMBERSHIP_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ADMITTED;
         }
     }
 
@@ -1623,11 +1166,6 @@ public sealed interface Frame {
             requireRange("roster size", signed.remaining(), 1, MAX_BYTES);
             requireRange("time", epochSeconds, 0, MAX_SECONDS);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ROSTER;
-        }
     }
 
     /** What a user asks of the process on the same machine, or a member of the owner, as one JSON object; and its answer. */
@@ -1637,23 +1175,12 @@ public sealed interface Frame {
         public Order {
             requireText("order", json, MAX_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ORDER;
-        }
     }
 
     // ---------------------------------------------------------------------------------------------- EXPERTS
 
     /** Asks for {@link ExpertsHeld} now and at every change. It may be sent again, to see whether the peer still answers. */
-    record FollowExperts(Hash256 piecesRoot, int pieceLength) implements Frame {
-
-        @Override
-        public FrameType type() {
-            return FrameType.FOLLOW_EXPERTS;
-        }
-    }
+    record FollowExperts(Hash256 piecesRoot, int pieceLength) implements Frame {}
 
     /**
      * One bit for each expert of the file, layer after layer, the lowest bit of a byte first.
@@ -1668,21 +1195,10 @@ public sealed interface Frame {
             requireRange("bytes of experts in memory", inMemory.remaining(), 0, MAX_BITS_BYTES);
             requireRange("bytes of experts on disk", onDisk.remaining(), 0, MAX_BITS_BYTES);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EXPERTS_HELD;
-        }
     }
 
     /** Asks for one expert, on a stream of its own. */
-    record RequestExpert(Hash256 piecesRoot, int layer, int expert) implements Frame {
-
-        @Override
-        public FrameType type() {
-            return FrameType.REQUEST_EXPERT;
-        }
-    }
+    record RequestExpert(Hash256 piecesRoot, int layer, int expert) implements Frame {}
 
     /** The next bytes of an expert's parts, each between the margins that prove it. */
     record ExpertData(boolean fromMemory, ByteBuffer bytes) implements Frame {
@@ -1690,11 +1206,6 @@ public sealed interface Frame {
 
         public ExpertData {
             requireRange("bytes of an expert", bytes.remaining(), 1, MAX_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EXPERT_DATA;
         }
     }
 
@@ -1706,22 +1217,12 @@ public sealed interface Frame {
             requireRange("bytes of rows", rows.remaining(), Float.BYTES, MAX_BYTES);
             requireRange("bytes after the last value", rows.remaining() % Float.BYTES, 0, 0);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.RUN_EXPERT;
-        }
     }
 
     /** @param rows as many bytes as were sent, or none if the peer declines */
     record ExpertResult(int number, ByteBuffer rows) implements Frame {
         public ExpertResult {
             requireRange("bytes of rows", rows.remaining(), 0, RunExpert.MAX_BYTES);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.EXPERT_RESULT;
         }
     }
 
@@ -1736,11 +1237,6 @@ public sealed interface Frame {
             requireRange("height", height, 1, MAX_BYTES / 3 / width);
             requireRange("bytes of pixels", rgb.remaining(), 3L * width * height, 3L * width * height);
         }
-
-        @Override
-        public FrameType type() {
-            return FrameType.ENCODE_PICTURE;
-        }
     }
 
     /** The next part of the answer to {@link EncodePicture}. @param values little-endian F32 */
@@ -1750,11 +1246,6 @@ public sealed interface Frame {
         public PictureVectors {
             requireRange("bytes of vectors", values.remaining(), Float.BYTES, MAX_BYTES);
             requireRange("bytes after the last value", values.remaining() % Float.BYTES, 0, 0);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PICTURE_VECTORS;
         }
     }
 
@@ -1778,11 +1269,6 @@ public sealed interface Frame {
 
         public int rowCount() {
             return values.remaining() / (Float.BYTES * width);
-        }
-
-        @Override
-        public FrameType type() {
-            return FrameType.PICTURE_ROWS;
         }
     }
 }

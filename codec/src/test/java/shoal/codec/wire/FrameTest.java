@@ -250,6 +250,7 @@ class FrameTest {
         var seen = EnumSet.noneOf(FrameType.class);
         frames().forEach(frame -> seen.add(frame.type()));
         assertEquals(EnumSet.allOf(FrameType.class), seen);
+        assertEquals(Frame.class.getPermittedSubclasses().length, seen.size(), "a record has no row in FrameType");
     }
 
     @ParameterizedTest
