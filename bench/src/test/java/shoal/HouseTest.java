@@ -255,6 +255,22 @@ class HouseTest {
         may("verticles.scrub", "codec.metainfo");
         may("verticles.inferencestage", "codec.metainfo");
         may("verticles.driver", "codec.base");
+        may("verticles.disk");
+        for (String user : List.of(
+                "cli.files",
+                "cli.model",
+                "cli.swarm",
+                "coordinator",
+                "demo",
+                "dht",
+                "hub",
+                "inferencestage",
+                "launcher",
+                "membership",
+                "proof",
+                "store")) {
+            may("verticles." + user, "verticles.disk");
+        }
         may("verticles.web", "verticles.config", "codec.base");
         may(
                 "verticles.hub",

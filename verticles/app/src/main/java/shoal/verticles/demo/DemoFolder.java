@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.UserPrincipal;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -16,6 +15,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * The temporary folder of one demo's processes. It records its owners: the demo while it runs, or the swarm's processes
@@ -107,9 +107,7 @@ final class DemoFolder {
         var lines = new ArrayList<String>();
         lines.add(state);
         processes.forEach(process -> lines.add(birth(process)));
-        Path next = path.resolve(PROCESSES + ".next");
-        Files.write(next, lines);
-        Files.move(next, path.resolve(PROCESSES), StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.write(path.resolve(PROCESSES), String.join("\n", lines) + "\n");
     }
 
     /** The state, then one process a line. */

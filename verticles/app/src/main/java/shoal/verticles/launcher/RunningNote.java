@@ -3,12 +3,12 @@ package shoal.verticles.launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.LinkedHashMap;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.disk.AtomicFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -30,9 +30,7 @@ public record RunningNote(
         fields.put("role", role);
         fields.put("quic", quic.toString());
         fields.put("secret_file", secretFile);
-        Path temporary = store.resolve(NAME + ".tmp");
-        Files.writeString(temporary, JsonMapper.shared().writeValueAsString(fields));
-        Files.move(temporary, store.resolve(NAME), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        AtomicFile.write(store.resolve(NAME), JsonMapper.shared().writeValueAsString(fields));
     }
 
     static void remove(Path store) throws IOException {

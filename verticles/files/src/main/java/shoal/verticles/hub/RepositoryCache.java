@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.disk.AtomicFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -159,7 +160,8 @@ final class RepositoryCache {
     }
 
     private static void write(Path file, String text) throws IOException {
-        Files.move(Files.writeString(temporaryBeside(file), text), file, StandardCopyOption.ATOMIC_MOVE);
+        Files.createDirectories(Objects.requireNonNull(file.getParent()));
+        AtomicFile.write(file, text);
     }
 
     private static Path temporaryBeside(Path file) throws IOException {

@@ -12,9 +12,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Stream;
-import shoal.bridge.model.ModelFile;
 
-/** Writes files atomically, and checks the space that they need. */
+/** Moves files into place, and checks the space that they need. */
 public final class FileWriter {
     private FileWriter() {}
 
@@ -72,49 +71,6 @@ public final class FileWriter {
                 Files.deleteIfExists(temporary);
             }
             Files.deleteIfExists(from);
-        }
-    }
-
-    /** @throws IOException if a device or a pipe has that name: the new file would take its place */
-    static void requireReplaceable(Path target) throws IOException {
-        if (ModelFile.isDeviceOrPipe(target)) {
-            throw new IOException(target + " is a device or a pipe, which a file would replace; name another one.");
-        }
-    }
-
-    /**
-     * Writes a small file through a temporary one beside it.
-     *
-     * @param durable whether to wait until it is on disk
-     */
-    public static void writeAtomically(Path target, ByteBuffer bytes, boolean durable) throws IOException {
-        requireReplaceable(target);
-        Path temporary = target.resolveSibling(target.getFileName() + ".tmp");
-        try (FileChannel channel = FileChannel.open(
-                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            writeFully(channel, bytes, 0, target);
-            if (durable) {
-                channel.force(true);
-            }
-        } catch (IOException failure) {
-            Files.deleteIfExists(temporary);
-            throw failure;
-        }
-        moveInPlace(temporary, target);
-    }
-
-    /** @throws IOException in one line that names the file if the disk is full or broken */
-    static void writeFully(FileChannel channel, ByteBuffer bytes, long offset, Path file) throws IOException {
-        long at = offset;
-        try {
-            while (bytes.hasRemaining()) {
-                at += channel.write(bytes, at);
-            }
-        } catch (IOException failure) {
-            throw new IOException(
-                    file + " cannot be written: " + failure.getMessage()
-                            + ". Make room there, or check the disk, and start again",
-                    failure);
         }
     }
 

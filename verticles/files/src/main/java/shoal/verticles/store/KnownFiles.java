@@ -17,6 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
+import shoal.verticles.disk.AtomicFile;
 
 /** The cached hashes of complete files, one small file for each, so that an unchanged file is hashed only once. */
 final class KnownFiles {
@@ -45,8 +46,7 @@ final class KnownFiles {
     }
 
     void remember(Metainfo metainfo, Path path, Fingerprint fingerprint) throws IOException {
-        FileWriter.writeAtomically(
-                note(metainfo.piecesRoot()), new KnownFile(path, fingerprint, metainfo).toBytes(), false);
+        AtomicFile.write(note(metainfo.piecesRoot()), new KnownFile(path, fingerprint, metainfo).toBytes());
     }
 
     void forget(Hash256 piecesRoot) throws IOException {

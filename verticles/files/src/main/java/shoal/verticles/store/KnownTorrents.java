@@ -15,6 +15,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * What a store remembers of torrents, in its folder {@code torrents}, so that nothing is asked for or hashed twice. All
@@ -123,6 +124,6 @@ public final class KnownTorrents {
 
     private synchronized void write(Path note, byte[] bytes) throws IOException {
         Files.createDirectories(directory);
-        FileWriter.writeAtomically(note, ByteBuffer.wrap(bytes), true);
+        AtomicFile.write(note, ByteBuffer.wrap(bytes), AtomicFile.Option.DURABLE);
     }
 }

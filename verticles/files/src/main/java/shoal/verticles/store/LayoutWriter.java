@@ -17,6 +17,7 @@ import shoal.codec.gguf.FileLayout;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.verticles.disk.AtomicFile;
 
 /** Writes new files from plans, and hashes them in the same pass. This class is thread-safe. */
 final class LayoutWriter {
@@ -108,7 +109,7 @@ final class LayoutWriter {
                 }
             }
             buffer.flip();
-            FileWriter.writeFully(out, buffer, at, target);
+            AtomicFile.writeFully(out, buffer, at, target);
             hasher.add(tree, buffer.flip());
         }
         return tree.finish();

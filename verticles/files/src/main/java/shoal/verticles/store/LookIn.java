@@ -28,6 +28,7 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * Finds files that are already on this machine, by content and under any name. Candidates have the right size or first
@@ -134,7 +135,7 @@ public final class LookIn {
         }
         Metainfo metainfo = store.hash(path, now);
         Files.createDirectories(cache);
-        FileWriter.writeAtomically(note, new KnownFile(path, now, metainfo).toBytes(), false);
+        AtomicFile.write(note, new KnownFile(path, now, metainfo).toBytes());
         return metainfo;
     }
 
@@ -246,7 +247,7 @@ public final class LookIn {
         Bitfield pieces = store.verify(file, wanted);
         if (Fingerprint.of(file).equals(now)) {
             Files.createDirectories(cache);
-            FileWriter.writeAtomically(note, ByteBuffer.wrap(pieces.toBytes()), false);
+            AtomicFile.write(note, ByteBuffer.wrap(pieces.toBytes()));
         }
         return new Match(file, now, pieces, true);
     }

@@ -22,6 +22,7 @@ import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.verticles.disk.AtomicFile;
 
 /** Cuts a model file into shards and a vocabulary file, and puts shards together again. All methods block. */
 public final class ModelSplitter {
@@ -86,7 +87,7 @@ public final class ModelSplitter {
      * @throws MalformedException if it must and is not; then there is no file
      */
     public long join(List<Path> shards, Path target, boolean verified) throws IOException {
-        FileWriter.requireReplaceable(target);
+        AtomicFile.requireReplaceable(target);
         List<Gguf> headers = headers(shards);
         Path parent = target.toAbsolutePath().getParent();
         Path temporary = Path.of(".joined-" + ProcessHandle.current().pid() + ".gguf");

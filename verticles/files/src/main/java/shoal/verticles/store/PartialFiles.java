@@ -14,6 +14,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.Bitfield;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * Sparse files of which some pieces are here, each as four files named by the pieces root: {@code data}, {@code map}
@@ -38,7 +39,8 @@ final class PartialFiles {
 
     /** Creates an empty partial file. */
     StoreEntry create(Metainfo metainfo) throws IOException {
-        FileWriter.writeAtomically(file(metainfo.piecesRoot(), "meta"), ByteBuffer.wrap(metainfo.toTorrent()), true);
+        AtomicFile.write(
+                file(metainfo.piecesRoot(), "meta"), ByteBuffer.wrap(metainfo.toTorrent()), AtomicFile.Option.DURABLE);
         return open(metainfo);
     }
 
@@ -50,7 +52,7 @@ final class PartialFiles {
         Hash256 root = entry.root();
         Path data = file(root, "data");
         delete(root);
-        FileWriter.writeAtomically(file(root, "meta"), ByteBuffer.wrap(entry.metainfo.toTorrent()), true);
+        AtomicFile.write(file(root, "meta"), ByteBuffer.wrap(entry.metainfo.toTorrent()), AtomicFile.Option.DURABLE);
         FileChannel reading = entry.channel;
         FileWriter.moveInPlace(entry.path, data);
         entry.path = data;
@@ -129,7 +131,7 @@ final class PartialFiles {
             boolean sized = channel.size() == metainfo.length();
             if (!sized) {
                 channel.truncate(0);
-                FileWriter.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
+                AtomicFile.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
                 Files.deleteIfExists(file(piecesRoot, "map"));
                 Files.deleteIfExists(file(piecesRoot, "log"));
             }

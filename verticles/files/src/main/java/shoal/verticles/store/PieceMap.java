@@ -13,6 +13,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.swarm.Bitfield;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * The durable record of which pieces a sparse file has. It never claims a missing piece after a kill or power cut, and
@@ -136,7 +137,7 @@ final class PieceMap implements AutoCloseable {
     void note(int... pieces) throws IOException {
         ByteBuffer entries = entries(pieces);
         int size = entries.remaining();
-        FileWriter.writeFully(log, entries, logSize, dataFile);
+        AtomicFile.writeFully(log, entries, logSize, dataFile);
         logSize += size;
     }
 
@@ -160,14 +161,14 @@ final class PieceMap implements AutoCloseable {
         writer.putBytes(MAGIC).putHash(piecesRoot).putText(now.fileKey()).putLong(now.modifiedNanos());
         writer.putBytes(pieces.toBytes());
         writer.putHash(Hash256.sha256(writer.toBytes()));
-        FileWriter.writeAtomically(mapFile, writer.asBuffer(), true);
+        AtomicFile.write(mapFile, writer.asBuffer(), AtomicFile.Option.DURABLE);
         if (!log.isOpen()) { // A thread that was interrupted while logging has closed the channel.
             log = openLog();
         }
         ByteBuffer entries = entries(later.toBitSet().stream().toArray());
         logSize = entries.remaining();
         // This overwrites old entries of the same size, so none is ever lost.
-        FileWriter.writeFully(log, entries, 0, dataFile);
+        AtomicFile.writeFully(log, entries, 0, dataFile);
         log.truncate(logSize);
     }
 

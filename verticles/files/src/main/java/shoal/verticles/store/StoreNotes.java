@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * Small files beside a store's content, named by pieces root, which another process can read. They record which files
@@ -105,7 +106,7 @@ final class StoreNotes {
             Files.deleteIfExists(file);
         } else {
             byte[] lines = String.join("\n", all).getBytes(StandardCharsets.UTF_8);
-            FileWriter.writeAtomically(file, ByteBuffer.wrap(lines), false);
+            AtomicFile.write(file, ByteBuffer.wrap(lines));
         }
     }
 

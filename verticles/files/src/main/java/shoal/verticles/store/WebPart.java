@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.WebAddress;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * A partial download of which only the URL is known. It is a directory named by the URL's hash, with the bytes so far
@@ -103,7 +104,7 @@ public final class WebPart implements AutoCloseable {
         Files.deleteIfExists(path());
         byte[] note = (WebAddress.shown(address) + "\n" + size + "\n" + mark + "\n" + name + "\n")
                 .getBytes(StandardCharsets.UTF_8);
-        FileWriter.writeAtomically(directory.resolve(NOTE), ByteBuffer.wrap(note), false);
+        AtomicFile.write(directory.resolve(NOTE), ByteBuffer.wrap(note));
     }
 
     /** Releases the lock. An empty download leaves nothing on disk. */

@@ -6,8 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -22,6 +20,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.Dht;
 import shoal.codec.dht.DhtKeys;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * The contacts of the routing table as they lie in a store, so that a restarted process needs no bootstrap. The file's first line
@@ -125,14 +124,7 @@ public final class SavedTable {
                     Long.toString(entry.day()),
                     entry.contact().endpoints()));
         }
-        Path temporary = file.resolveSibling(FILE + ".tmp");
-        Files.writeString(
-                temporary,
-                text,
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING,
-                StandardOpenOption.SYNC);
-        Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        AtomicFile.write(file, text.toString(), AtomicFile.Option.DURABLE);
     }
 
     private static String line(String first, String second, List<Endpoint> addresses) {

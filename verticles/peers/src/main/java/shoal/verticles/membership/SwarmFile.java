@@ -4,8 +4,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -16,6 +14,7 @@ import shoal.codec.member.Ledger;
 import shoal.codec.member.Signed;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.disk.AtomicFile;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -85,14 +84,7 @@ record SwarmFile(NodeId owner, Signed membership, Signed roster, Ledger ledger) 
                     .putArray("used_by");
             entry.usedBy().forEach(id -> usedBy.add(id.toHex()));
         }
-        Path temporary = store.resolve("swarm.json.tmp");
-        Files.writeString(
-                temporary,
-                json.toPrettyString() + "\n",
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING,
-                StandardOpenOption.SYNC);
-        Files.move(temporary, in(store), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        AtomicFile.write(in(store), json.toPrettyString() + "\n", AtomicFile.Option.DURABLE);
     }
 
     private static Signed signed(JsonNode base64) {

@@ -3,7 +3,6 @@ package shoal.verticles.proof;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -20,7 +19,7 @@ import shoal.verticles.config.JsonText;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
-import tools.jackson.core.JacksonException;
+import shoal.verticles.disk.AtomicFile;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -81,16 +80,10 @@ public record VerdictFolder(Path directory) {
         write(evidenceOf(evidence.claim().node()), evidence);
     }
 
-    /** A temporary file is its owner's alone, which evidence must be: it gives a prompt away. */
+    /** Evidence gives a prompt away, so it is its owner's alone. */
     private void write(Path file, Record record) throws IOException {
-        Path temporary = Files.createTempFile(Files.createDirectories(directory), "writing", ".tmp");
-        try {
-            JsonMapper.shared().writeValue(temporary, ProofJson.write(record));
-            Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-        } catch (JacksonException failure) {
-            throw new IOException(failure.getOriginalMessage(), failure);
-        } finally {
-            Files.deleteIfExists(temporary);
-        }
+        Files.createDirectories(directory);
+        AtomicFile.write(
+                file, JsonMapper.shared().writeValueAsString(ProofJson.write(record)), AtomicFile.Option.OWNER_ONLY);
     }
 }

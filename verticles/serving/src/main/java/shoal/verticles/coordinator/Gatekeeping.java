@@ -5,10 +5,10 @@ import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -39,6 +39,7 @@ import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * The coordinator's {@link Gatekeeper}: it reads each prompt, has the stages prefetch, and learns from what requests have used. Its
@@ -188,14 +189,9 @@ final class Gatekeeping {
     }
 
     private void save(Path target, byte[] bytes) {
-        Path draft = target.resolveSibling(target.getFileName() + ".new");
         try {
             Files.createDirectories(folder);
-            try {
-                Files.move(Files.write(draft, bytes), target, StandardCopyOption.ATOMIC_MOVE);
-            } finally {
-                Files.deleteIfExists(draft);
-            }
+            AtomicFile.write(target, ByteBuffer.wrap(bytes));
         } catch (IOException failure) {
             throw new CommandException(
                     target + " can't be written: " + failure.getMessage() + ". Make room there, and train again.");

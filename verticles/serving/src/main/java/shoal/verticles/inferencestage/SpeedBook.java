@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.SpeedWindow;
+import shoal.verticles.disk.AtomicFile;
 
 /**
  * How fast this machine was measured to be, for each kind of weights; kept in the store's directory beside the name of the kernels and
@@ -84,9 +84,7 @@ final class SpeedBook {
         lines.add(machine);
         all().forEach(speed -> lines.add(speed.weights() + "\t" + speed.bytesPerSecond() + "\t" + speed.mayReach()));
         try {
-            Path fresh = file.resolveSibling(FILE + ".new");
-            Files.write(fresh, lines, StandardCharsets.UTF_8);
-            Files.move(fresh, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
+            AtomicFile.write(file, String.join("\n", lines) + "\n");
         } catch (IOException unwritable) {
             LOG.debug("{} was not written: {}", file, unwritable.toString());
         }

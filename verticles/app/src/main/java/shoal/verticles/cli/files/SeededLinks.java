@@ -12,8 +12,8 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.launcher.OwnAddresses;
-import shoal.verticles.store.FileWriter;
 import shoal.verticles.store.StoredFile;
 
 /** The magnet links that {@code shoal seed} prints, and the .torrent files that it writes. Blocking. */
@@ -53,8 +53,7 @@ final class SeededLinks {
                         List.of());
         if (folder != null) {
             Files.createDirectories(folder);
-            FileWriter.writeAtomically(
-                    folder.resolve(file.metainfo().name() + ".torrent"), ByteBuffer.wrap(link.toTorrent()), false);
+            AtomicFile.write(folder.resolve(file.metainfo().name() + ".torrent"), ByteBuffer.wrap(link.toTorrent()));
         }
         return link;
     }

@@ -21,8 +21,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.cli.common.ProgressLine;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.FileWriter;
 import shoal.verticles.store.KnownTorrents;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -72,7 +72,7 @@ public final class TorrentCommand implements Callable<Integer> {
                 .with(announce, List.of(), servers);
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;
-        FileWriter.writeAtomically(target, ByteBuffer.wrap(link.toTorrent()), false);
+        AtomicFile.write(target, ByteBuffer.wrap(link.toTorrent()));
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", metainfo.name());

@@ -2,7 +2,6 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,9 +43,9 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.GenerateClient;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.launcher.TemplateFile;
-import shoal.verticles.store.FileWriter;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Completes a text, in this process or on a running coordinator. */
@@ -289,7 +288,7 @@ public final class GenerateCommand implements Callable<Integer> {
                     samplingOptions.chosen(),
                     text -> show(out, text));
             if (receipt != null) {
-                FileWriter.writeAtomically(receipt, StandardCharsets.UTF_8.encode(answer.receipt() + "\n"), true);
+                AtomicFile.write(receipt, answer.receipt() + "\n", AtomicFile.Option.DURABLE);
             }
             var result = result(answer.promptTokens(), answer.tokens(), answer.text());
             result.put("stopped", answer.stopped().name().toLowerCase(Locale.ROOT));

@@ -21,9 +21,9 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.prefix.PrefixShelf;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.FileWriter;
 
 /** The made prefixes of the default store, as commands see them. */
 final class MadePrefixes {
@@ -87,7 +87,7 @@ final class MadePrefixes {
         Hash256 root = new FileHasher(BlockHashers.best()).hash(file).piecesRoot();
         try {
             Files.createDirectories(note.getParent());
-            FileWriter.writeAtomically(note, ByteBuffer.wrap(root.toBytes()), false);
+            AtomicFile.write(note, ByteBuffer.wrap(root.toBytes()));
         } catch (IOException unwritable) {
             return root; // The next command hashes it again.
         }

@@ -14,8 +14,8 @@ import shoal.codec.base.ModelName;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.hub.ModelResolver;
-import shoal.verticles.store.FileWriter;
 
 /** The presets of one {@code shoal up}, by the names of the models' files. The store keeps them for the next start. */
 final class UpPresets {
@@ -70,10 +70,10 @@ final class UpPresets {
     void keep() throws IOException {
         Files.createDirectories(folder);
         for (Map.Entry<String, ModelPreset> each : presets.entrySet()) {
-            FileWriter.writeAtomically(
+            AtomicFile.write(
                     folder.resolve(each.getKey()),
                     ByteBuffer.wrap(each.getValue().toBytes()),
-                    true);
+                    AtomicFile.Option.DURABLE);
         }
         try (DirectoryStream<Path> stale =
                 Files.newDirectoryStream(folder, note -> !presets.containsKey(String.valueOf(note.getFileName())))) {
