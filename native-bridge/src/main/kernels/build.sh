@@ -30,7 +30,7 @@ for old in "$out"/*.ptx; do
   case "$wanted" in *" $(basename "$old" .ptx) "*) ;; *) rm -f "$old" ;; esac
 done
 [ -z "$todo" ] && exit 0
-echo "kernels: compiling$(echo "$todo" | wc -w | tr -d '\n') sources with nvcc"
+echo "kernels: compiling $(echo "$todo" | wc -w | tr -d ' ') sources with nvcc"
 # Warning 177 (unused function) would bury the errors: each source uses only a part of portable.h.
 printf '%s\n' $todo | xargs -n 1 -P 2 sh -c '
   nvcc --ptx -arch=compute_80 --fmad=false --diag-suppress 177 -o "$1/$$.part" "$2/${3%:*}" && mv "$1/$$.part" "$1/${3##*:}.ptx"' compile "$out" "$work" || {
