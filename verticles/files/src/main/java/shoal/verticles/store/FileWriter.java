@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Stream;
+import shoal.verticles.disk.AtomicFile;
 
 /** Moves files into place, and checks the space that they need. */
 public final class FileWriter {
@@ -71,6 +72,18 @@ public final class FileWriter {
                 Files.deleteIfExists(temporary);
             }
             Files.deleteIfExists(from);
+        }
+    }
+
+    /** @throws IOException in one line that names the file if the disk is full or broken */
+    static void writeFully(FileChannel channel, ByteBuffer bytes, long offset, Path file) throws IOException {
+        long at = offset;
+        try {
+            while (bytes.hasRemaining()) {
+                at += channel.write(bytes, at);
+            }
+        } catch (IOException failure) {
+            throw AtomicFile.unwritable(file, failure);
         }
     }
 

@@ -17,7 +17,6 @@ import shoal.codec.gguf.FileLayout;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.verticles.disk.AtomicFile;
 
 /** Writes new files from plans, and hashes them in the same pass. This class is thread-safe. */
 final class LayoutWriter {
@@ -109,7 +108,7 @@ final class LayoutWriter {
                 }
             }
             buffer.flip();
-            AtomicFile.writeFully(out, buffer, at, target);
+            FileWriter.writeFully(out, buffer, at, target);
             hasher.add(tree, buffer.flip());
         }
         return tree.finish();

@@ -131,7 +131,7 @@ final class PartialFiles {
             boolean sized = channel.size() == metainfo.length();
             if (!sized) {
                 channel.truncate(0);
-                AtomicFile.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
+                FileWriter.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
                 Files.deleteIfExists(file(piecesRoot, "map"));
                 Files.deleteIfExists(file(piecesRoot, "log"));
             }

@@ -137,7 +137,7 @@ final class PieceMap implements AutoCloseable {
     void note(int... pieces) throws IOException {
         ByteBuffer entries = entries(pieces);
         int size = entries.remaining();
-        AtomicFile.writeFully(log, entries, logSize, dataFile);
+        FileWriter.writeFully(log, entries, logSize, dataFile);
         logSize += size;
     }
 
@@ -168,7 +168,7 @@ final class PieceMap implements AutoCloseable {
         ByteBuffer entries = entries(later.toBitSet().stream().toArray());
         logSize = entries.remaining();
         // This overwrites old entries of the same size, so none is ever lost.
-        AtomicFile.writeFully(log, entries, 0, dataFile);
+        FileWriter.writeFully(log, entries, 0, dataFile);
         log.truncate(logSize);
     }
 

@@ -23,7 +23,6 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.disk.AtomicFile;
 
 /**
  * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
@@ -414,7 +413,7 @@ public final class ShardStore implements AutoCloseable {
                     run = run.reinterpret(run.byteSize() + data.get(end).remaining());
                     end++;
                 }
-                AtomicFile.writeFully(
+                FileWriter.writeFully(
                         entry.channel, run.asByteBuffer(), metainfo.pieces().offsetOf(pieces[i]), entry.path);
                 i = missing.nextSetBit(end);
             }

@@ -10,7 +10,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import shoal.verticles.disk.AtomicFile;
 
 /** The lock on a directory, such as a store's: one process has it, and in that process one owner. */
 final class StoreLock implements AutoCloseable {
@@ -57,7 +56,7 @@ final class StoreLock implements AutoCloseable {
             }
             lockFile.truncate(0);
             byte[] owner = Long.toString(ProcessHandle.current().pid()).getBytes(StandardCharsets.US_ASCII);
-            AtomicFile.writeFully(lockFile, ByteBuffer.wrap(owner), 0, directory);
+            FileWriter.writeFully(lockFile, ByteBuffer.wrap(owner), 0, directory);
             return lockFile;
         } catch (Throwable failure) {
             lockFile.close();

@@ -43,7 +43,6 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.disk.AtomicFile;
 
 class ShardStoreTest {
     private static final int PIECE = 65_536;
@@ -510,7 +509,7 @@ class ShardStoreTest {
         assumeTrue(Files.exists(full), "there is no /dev/full");
         try (FileChannel channel = FileChannel.open(full, StandardOpenOption.WRITE)) {
             IOException failure = assertThrows(
-                    IOException.class, () -> AtomicFile.writeFully(channel, ByteBuffer.allocate(9), 0, full));
+                    IOException.class, () -> FileWriter.writeFully(channel, ByteBuffer.allocate(9), 0, full));
             assertTrue(
                     failure.getMessage().matches("/dev/full cannot be written: .+ Make room there, .*"),
                     failure::getMessage);

@@ -1,18 +1,16 @@
 package shoal.verticles.disk;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -39,11 +37,15 @@ public final class AtomicFile {
         Path temporary = target.resolveSibling(target.getFileName() + "."
                 + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt()) + ".tmp");
         try {
-            try (FileChannel channel = create(temporary, chosen.contains(Option.OWNER_ONLY))) {
-                writeFully(channel, bytes, 0, target);
-                if (chosen.contains(Option.DURABLE)) {
-                    channel.force(true);
-                }
+            create(temporary, chosen.contains(Option.OWNER_ONLY));
+            var content = new byte[bytes.remaining()];
+            bytes.get(content);
+            var mode = chosen.contains(Option.DURABLE) ? StandardOpenOption.SYNC : StandardOpenOption.WRITE;
+            // Unlike a channel, a stream is not closed by the interrupt that workers get when a process ends.
+            try (OutputStream out = Files.newOutputStream(temporary, mode)) {
+                out.write(content);
+            } catch (IOException failure) {
+                throw unwritable(target, failure);
             }
             Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } catch (IOException failure) {
@@ -52,15 +54,12 @@ public final class AtomicFile {
         }
     }
 
-    private static FileChannel create(Path file, boolean ownerOnly) throws IOException {
-        boolean restricts =
-                ownerOnly && file.getFileSystem().supportedFileAttributeViews().contains("posix");
-        FileAttribute<?>[] attributes = restricts
-                ? new FileAttribute<?>[] {
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
-                }
-                : new FileAttribute<?>[0];
-        return FileChannel.open(file, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), attributes);
+    private static void create(Path file, boolean ownerOnly) throws IOException {
+        if (ownerOnly && file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        } else {
+            Files.createFile(file);
+        }
     }
 
     /** @throws IOException if a device or a pipe has that name: the new file would take its place */
@@ -70,18 +69,11 @@ public final class AtomicFile {
         }
     }
 
-    /** @throws IOException in one line that names the file if the disk is full or broken */
-    public static void writeFully(FileChannel channel, ByteBuffer bytes, long offset, Path file) throws IOException {
-        long at = offset;
-        try {
-            while (bytes.hasRemaining()) {
-                at += channel.write(bytes, at);
-            }
-        } catch (IOException failure) {
-            throw new IOException(
-                    file + " cannot be written: " + failure.getMessage()
-                            + ". Make room there, or check the disk, and start again",
-                    failure);
-        }
+    /** One line that names the file, for a disk that is full or broken. */
+    public static IOException unwritable(Path file, IOException failure) {
+        return new IOException(
+                file + " cannot be written: " + failure.getMessage()
+                        + ". Make room there, or check the disk, and start again",
+                failure);
     }
 }

@@ -48,6 +48,19 @@ class AtomicFileTest {
         assertEquals(List.of(file), files());
     }
 
+    /** Workers are interrupted whenever a process ends, and some then save their state. */
+    @Test
+    void anInterruptedThreadStillWrites() throws IOException {
+        Path file = folder.resolve("note");
+        Thread.currentThread().interrupt();
+        try {
+            AtomicFile.write(file, "saved", AtomicFile.Option.DURABLE);
+        } finally {
+            assertTrue(Thread.interrupted());
+        }
+        assertEquals("saved", Files.readString(file));
+    }
+
     @Test
     void aWriteThatFailsLeavesNothing() throws IOException {
         Path taken = Files.createDirectory(folder.resolve("note"));
