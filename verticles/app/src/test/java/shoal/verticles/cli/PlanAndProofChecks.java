@@ -78,7 +78,9 @@ final class PlanAndProofChecks {
         assertTrue(damaged.path("ok").asBoolean(), () -> "the nodes have it still: " + damaged);
         String before = found(verified, "shard-0.gguf");
         String now = found(damaged, "shard-0.gguf");
-        assertTrue(before.startsWith("2 whole copies") && !now.contains("2 whole"), before + " → " + now);
+        // The rendezvous has one and so has a node, or both nodes if layers have moved.
+        assertTrue(before.matches("[23] whole copies.*"), before);
+        assertTrue(now.startsWith(before.startsWith("2") ? "1 whole copy" : "2 whole copies"), before + " → " + now);
 
         inventions(proof(), bootstrap);
     }
