@@ -91,6 +91,13 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         this.settings = settings;
     }
 
+    /** The client has these tokens from another coordinator. They are generated again and compared. Call it before the first input. */
+    public void resume(List<Integer> sent) {
+        tokens.addAll(sent);
+        delivered = sent.size();
+        redoneFor = "another coordinator has checked it";
+    }
+
     @Override
     public List<Effect> handle(Input input, long nowNanos) {
         effects.clear();

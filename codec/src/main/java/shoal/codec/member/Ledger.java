@@ -82,6 +82,12 @@ public record Ledger(List<Entry> entries) {
      * @throws NotAdmittedException with cause and remedy
      */
     public Redeemed redeem(Frame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
+        return redeem(wish, machine, true, roster, nowSeconds, serial);
+    }
+
+    /** @param needsWholeModel whether the machine's version can take over only with a copy of all of the model */
+    public Redeemed redeem(
+            Frame.Redeem wish, NodeId machine, boolean needsWholeModel, Roster roster, long nowSeconds, long serial) {
         Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
         Entry entry = entries.stream()
                 .filter(each -> each.invitation().ticket().equals(ticket))
@@ -108,7 +114,12 @@ public record Ledger(List<Entry> entries) {
                 serial,
                 machine,
                 roster.freeName(wish.name(), machine),
-                invitation.right(),
+                !needsWholeModel
+                                && invitation.right() == Right.COMPUTE
+                                && invitation.mayCoordinate()
+                                && wish.standbyBytes() > 0
+                        ? Right.COORDINATE
+                        : invitation.right(),
                 invitation.mayCoordinate()
                         && wish.standbyBytes() > roster.charter().modelBytes(),
                 wish.reachable(),
@@ -126,7 +137,7 @@ public record Ledger(List<Entry> entries) {
                 new Membership(serial, machine, invitation.right()));
     }
 
-    /** Only the roster makes a member the standby; it was invited to compute. */
+    /** Only the roster lets a member take over; it was invited to compute. */
     private static Right least(Right right) {
         return right == Right.COORDINATE ? Right.COMPUTE : right;
     }

@@ -1,7 +1,6 @@
 package shoal.codec.member;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,7 +16,7 @@ import shoal.codec.wire.Right;
 
 /**
  * The members of a swarm and the memberships that have ended, as the owner signs them and every member passes them on. Each change
- * makes a roster of the next version, in which the first suitable member stands by.
+ * makes a roster of the next version, in which every member that may see text can take over.
  *
  * @param members the owner's machine first, then in the order of joining
  * @param removed serials of memberships; the set only grows
@@ -43,12 +42,14 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         return members.getFirst();
     }
 
-    /** The member that takes over when the owner's machine is gone. */
+    /** The first of the members that can take over and have room for the whole model. It hands that out while the owner's machine is off. */
     public Optional<Member> standby() {
-        return members.stream()
-                .skip(1)
-                .filter(member -> member.right() == Right.COORDINATE)
-                .findFirst();
+        return successors().filter(Member::canStandBy).findFirst();
+    }
+
+    /** The members that can take over from the owner's machine. */
+    public Stream<Member> successors() {
+        return members.stream().skip(1).filter(member -> member.right() == Right.COORDINATE);
     }
 
     public Optional<Member> member(NodeId machine) {
@@ -154,19 +155,13 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         List<Member> left = members.stream()
                 .filter(member -> !removed.contains(member.serial()))
                 .toList();
-        Member standby = left.stream()
-                .skip(1)
-                .filter(member -> !charter.isPrivate()
-                        && member.canStandBy()
-                        && member.right().includes(Right.COMPUTE))
-                .max(Comparator.comparing(
-                        Member::right)) // The current standby keeps the role. Otherwise the first candidate gets it.
-                .orElse(null);
         var all = new ArrayList<>(left);
         for (int i = 1; i < all.size(); i++) {
             Member member = all.get(i);
             if (member.right().includes(Right.COMPUTE)) {
-                all.set(i, member.withRight(member.equals(standby) ? Right.COORDINATE : Right.COMPUTE));
+                boolean coordinates =
+                        !charter.isPrivate() && (member.canStandBy() || member.right() == Right.COORDINATE);
+                all.set(i, member.withRight(coordinates ? Right.COORDINATE : Right.COMPUTE));
             }
         }
         return new Roster(version + 1, charter, all, removed);

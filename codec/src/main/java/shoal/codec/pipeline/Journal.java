@@ -181,6 +181,12 @@ public final class Journal {
         return List.copyOf(answers.values());
     }
 
+    /** Returns the answer if a client may fetch it here, else null. */
+    public @Nullable Answer resumable(String id) {
+        Answer answer = answers.get(id);
+        return answer != null && answer.mayGoOn(true) ? answer : null;
+    }
+
     public boolean has(String id) {
         return answers.containsKey(id);
     }

@@ -2,21 +2,34 @@ package shoal.codec.pipeline;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
 
 /**
- * Decides, from one coordinator's view, which of a model's coordinators is the primary. It looks for a primary and
- * follows its journal, takes over when the primary is lost or absent, and steps down when it is outranked. A takeover
- * starts a later term, and nodes that know a later term refuse the work of an earlier one. A coordinator that was only
- * frozen or partitioned is thus fenced off from every node that its successor uses.
+ * Decides, from one coordinator's view, which of a model's coordinators is the primary. A household has no majority to rely on, since a
+ * swarm of two must survive either. So the nodes are the witnesses: each backs one primary for as long as it hears from it, and tells
+ * every coordinator which.
  *
- * <p>During a partition two coordinators may still work at once, each with its own nodes. The {@link Journal}
- * guarantees that they never send different tokens for the same answer.
+ * <ul>
+ *   <li>A standby takes over only when it has lost the primary, and so has every node that it can reach.
+ *   <li>During a partition each side may have a primary, with its own nodes. When they meet, the one with more nodes stays. Of equals,
+ *       one that has a pipeline and has not just woken stays, and then the one that has led longer.
+ *   <li>Terms only fence: a node refuses the work of a term that is older than one that it has seen. A primary that the nodes back
+ *       raises its term above any that it hears of, so a later term alone deposes nobody.
+ * </ul>
+ *
+ * <p>Older versions have no leases. Among them the later term wins.
  */
 public final class Succession implements Machine<Succession.Input, Succession.Effect> {
     /** What can happen. */
@@ -33,11 +46,23 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         /** The primary's journal stream has broken. */
         record Broken() implements Input {}
 
-        /** The other coordinator has ended, or has been silent for too long. */
+        /** A coordinator or a node has ended, or has been silent for too long. */
         record Lost(NodeId other) implements Input {}
 
         /** A node works for another coordinator under this term. */
         record Outranked(int term) implements Input {}
+
+        /** The other coordinator's process has ended, which is more than silence. */
+        record Ended(NodeId other) implements Input {}
+
+        /** A node is there. It counts until it is {@link Lost}. */
+        record Found(NodeId node) implements Input {}
+
+        /** @param lease whom the node backs; null for a node whose version has no leases */
+        record Reported(NodeId node, Frame.@Nullable Lease lease) implements Input {}
+
+        /** This machine has slept, which its monotonic clock may not show. */
+        record Woke() implements Input {}
 
         record Tick() implements Input {}
     }
@@ -50,7 +75,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         /** Replicate this primary's journal and watch it, discarding any earlier journal. */
         record Follow(NodeId leader) implements Effect {}
 
-        /** Become the primary, and continue the journal's answers. */
+        /** Become the primary, or go on as the primary under a later term. */
         record Work(int term) implements Effect {}
 
         /** Step down, and end all running answers. */
@@ -60,13 +85,34 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     /** How long to search for a primary. */
     static final Duration PATIENCE = Duration.ofSeconds(3);
 
+    /** Two heartbeats of a node that computes nothing. */
+    private static final Duration LEASE = Duration.ofSeconds(2);
+
+    /** Three heartbeats of a node that computes. A refused connection can lie, as when the address has passed to another machine. */
+    private static final Duration LEASE_AFTER_DEATH = Duration.ofMillis(300);
+
     private static final long LOOK_NANOS = Duration.ofMillis(300).toNanos();
     private static final long LATER_LOOK_NANOS = Duration.ofSeconds(10).toNanos();
+
     /** A standby that was seen within this time may still be one. */
     private static final long REMEMBER_NANOS = Duration.ofSeconds(25).toNanos();
 
-    /** This time covers the answers to the last two searches. */
-    private static final long LATELY_NANOS = Duration.ofSeconds(2).toNanos();
+    /** Standbys take over in the order of their ids, so far apart that each hears of the one before. */
+    private static final long TURN_NANOS = Duration.ofMillis(300).toNanos();
+
+    private static final int MOST_TURNS = 3;
+    private static final long PULSE_NANOS = Duration.ofSeconds(1).toNanos();
+
+    /** A process that has not run for so long has slept. */
+    private static final long SLEEP_NANOS = Duration.ofSeconds(4).toNanos();
+
+    /** Connections that were dropped meanwhile are made anew within this time after a sleep. */
+    private static final long DROWSY_NANOS = Duration.ofSeconds(15).toNanos();
+
+    /** A higher term from a peer is not believed. */
+    private static final int MAX_TERM = 1 << 30;
+
+    private static final long NEVER = Long.MAX_VALUE;
 
     private enum State {
         NEW,
@@ -75,17 +121,46 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         WORKING
     }
 
+    /**
+     * A node's last word.
+     *
+     * @param fresh whether it came since this coordinator began to look or to work
+     */
+    private record Witness(boolean fresh, Frame.@Nullable Lease lease) {}
+
+    /** A primary, as the nodes describe it. The strongest comes first. */
+    private record Contender(NodeId id, long backers, boolean settled, int seniority) {
+        static final Comparator<Contender> STRONGEST = Comparator.comparingLong((Contender each) -> -each.backers())
+                .thenComparing(each -> !each.settled())
+                .thenComparingInt(Contender::seniority)
+                .thenComparing(Contender::id);
+    }
+
     private final NodeId self;
     private final List<Effect> effects = new ArrayList<>();
     private final Map<NodeId, Long> standingBy = new HashMap<>();
+    private final Map<NodeId, Witness> witnesses = new LinkedHashMap<>();
     private State state = State.NEW;
     private int term;
+    private int seniority;
     private @Nullable NodeId leader;
-    private long patientUntil = Long.MAX_VALUE;
-    private long nextLook = Long.MAX_VALUE;
+    private @Nullable NodeId dead;
+    private long deadUntil;
+    private long patientUntil = NEVER;
+    private long takeOverAt = NEVER;
+    private long nextLook = NEVER;
+    private long workingSince;
+    private long unsettledUntil;
+    private long drowsyUntil;
+    private long lastNanos;
 
     public Succession(NodeId self) {
         this.self = self;
+    }
+
+    /** How long a node stays with a primary that it does not hear. */
+    public static Duration lease(boolean hasEnded) {
+        return hasEnded ? LEASE_AFTER_DEATH : LEASE;
     }
 
     public boolean isWorking() {
@@ -102,22 +177,68 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         return term;
     }
 
+    /** Returns what the nodes are told with each heartbeat; null unless this is the primary. */
+    public Frame.@Nullable LeaseClaim claim(boolean hasPipeline, long nowNanos) {
+        boolean isAwake = nowNanos >= unsettledUntil && !hasSlept(nowNanos);
+        return isWorking()
+                ? new Frame.LeaseClaim(term, seniority, hasPipeline && isAwake, nowNanos < deadUntil ? dead : null)
+                : null;
+    }
+
+    /** Whether this is the primary, and may give the node work. */
+    public boolean mayUse(NodeId node) {
+        Witness witness = witnesses.get(node);
+        return isWorking()
+                && witness != null
+                && witness.fresh()
+                && (witness.lease() == null || self.equals(holder(witness)));
+    }
+
+    /** Whether this is the primary, and a node holds its lease. */
+    public boolean isBacked() {
+        return isWorking()
+                && witnesses.values().stream().anyMatch(witness -> witness.fresh() && self.equals(holder(witness)));
+    }
+
+    /** Whether this is the primary, and every node has answered its claim or has had the time to. */
+    public boolean isConfirmed(long nowNanos) {
+        return isWorking()
+                && (nowNanos - workingSince >= LEASE.toNanos()
+                        || witnesses.values().stream()
+                                .allMatch(witness ->
+                                        witness.fresh() && (witness.lease() == null || holder(witness) != null)));
+    }
+
+    /** Returns the nodes on whose next word a decision waits. */
+    public Set<NodeId> awaited(long nowNanos) {
+        boolean decides = isWorking() || state == State.LOOKING && nowNanos >= patientUntil;
+        return decides
+                ? witnesses.keySet().stream().filter(node -> !mayUse(node)).collect(Collectors.toSet())
+                : Set.of();
+    }
+
     @Override
     public List<Effect> handle(Input input, long nowNanos) {
         effects.clear();
+        if (hasSlept(nowNanos) || input instanceof Input.Woke) {
+            unsettledUntil = nowNanos + DROWSY_NANOS;
+            drowsyUntil = unsettledUntil;
+        }
+        lastNanos = nowNanos;
         switch (input) {
             case Input.Begin(boolean works) -> {
+                unsettledUntil = nowNanos + DROWSY_NANOS;
                 if (works) {
-                    work(nowNanos);
+                    work();
                 } else {
-                    look(nowNanos);
+                    look(PATIENCE);
                 }
             }
-            case Input.Works(NodeId other, int theirs) -> works(other, theirs, nowNanos);
+            case Input.Works(NodeId other, int theirs) -> works(other, Math.min(theirs, MAX_TERM));
             case Input.StandsBy(NodeId other) -> {
                 standingBy.put(other, nowNanos);
-                if (state == State.FOLLOWING && other.equals(leader)) {
-                    look(nowNanos); // it works no more
+                if (other.equals(leader)) {
+                    look(PATIENCE); // It works no more.
                 }
             }
             case Input.Broken() -> {
@@ -125,24 +246,24 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
                     nextLook = Math.min(nextLook, nowNanos + LOOK_NANOS);
                 }
             }
-            case Input.Lost(NodeId other) -> lost(other, nowNanos);
-            case Input.Outranked(int theirs) -> {
-                if (theirs >= term) {
-                    term = theirs;
-                    if (state == State.WORKING) {
-                        effects.add(new Effect.Rest());
-                        look(nowNanos);
-                    }
+            case Input.Lost(NodeId other) -> lost(other);
+            case Input.Ended(NodeId other) -> {
+                if (other.equals(leader)) {
+                    dead = other;
+                    deadUntil = nowNanos + LEASE.toNanos() + MOST_TURNS * TURN_NANOS;
+                    drowsyUntil = nowNanos;
                 }
+                lost(other);
             }
-            case Input.Tick() -> {}
+            case Input.Outranked(int theirs) -> outranked(Math.min(theirs, MAX_TERM));
+            case Input.Found(NodeId node) -> witnesses.putIfAbsent(node, new Witness(false, null));
+            case Input.Reported(NodeId node, Frame.Lease lease) -> witnesses.put(node, new Witness(true, lease));
+            case Input.Woke(), Input.Tick() -> {}
         }
-        if (state == State.LOOKING && nowNanos >= patientUntil) {
-            if (isAnElderThere(nowNanos, LATELY_NANOS)) {
-                patientUntil = nowNanos + PATIENCE.toNanos();
-            } else {
-                work(nowNanos);
-            }
+        if (state == State.LOOKING) {
+            considerTakingOver();
+        } else if (state == State.WORKING) {
+            contend();
         }
         if (nowNanos >= nextLook) {
             effects.add(new Effect.Look());
@@ -153,56 +274,162 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     @Override
     public long deadlineNanos() {
-        return state == State.LOOKING ? Math.min(patientUntil, nextLook) : nextLook;
+        long deadline = Math.min(nextLook, witnesses.isEmpty() ? NEVER : lastNanos + PULSE_NANOS);
+        return state == State.LOOKING
+                ? Math.min(deadline, patientUntil > lastNanos ? patientUntil : takeOverAt)
+                : deadline;
     }
 
-    private void works(NodeId other, int theirs, long now) {
+    private boolean hasSlept(long nowNanos) {
+        return !witnesses.isEmpty() && nowNanos - lastNanos > SLEEP_NANOS;
+    }
+
+    /** The primary that the node has heard within its lease, or null. */
+    private @Nullable NodeId holder(Witness witness) {
+        Frame.Lease lease = witness.lease();
+        NodeId holder = lease == null ? null : lease.holder();
+        return lease != null
+                        && holder != null
+                        && lease.silenceMillis()
+                                < lease(holder.equals(dead) && lastNanos < deadUntil)
+                                        .toMillis()
+                ? holder
+                : null;
+    }
+
+    private Stream<NodeId> holders() {
+        return witnesses.values().stream().flatMap(witness -> Stream.ofNullable(holder(witness)));
+    }
+
+    private void works(NodeId other, int theirs) {
         standingBy.remove(other);
-        boolean outranks = theirs > term || (theirs == term && (state != State.WORKING || other.compareTo(self) < 0));
-        if (state == State.NEW || !outranks) {
-            return;
-        }
+        boolean outranks = theirs > term || theirs == term && (state != State.WORKING || other.compareTo(self) < 0);
         if (state == State.WORKING) {
+            if (!outranks || keepsTheLead(theirs)) {
+                return;
+            }
             effects.add(new Effect.Rest());
+        } else {
+            List<NodeId> backed =
+                    holders().filter(holder -> !holder.equals(self)).toList();
+            if (state == State.NEW || !(backed.isEmpty() ? outranks : backed.contains(other))) {
+                return;
+            }
         }
         state = State.FOLLOWING;
-        term = theirs;
+        term = Math.max(term, theirs);
         leader = other;
-        nextLook = now + LATER_LOOK_NANOS;
+        nextLook = lastNanos + LATER_LOOK_NANOS;
         effects.add(new Effect.Follow(other));
     }
 
-    private void lost(NodeId other, long now) {
+    private void outranked(int theirs) {
+        if (theirs >= term && !keepsTheLead(theirs)) {
+            term = theirs;
+            if (state == State.WORKING) {
+                rest();
+            }
+        }
+    }
+
+    /** An older version takes no leases, so a primary that has just started or woken may be backed although that one leads by right. */
+    private boolean keepsTheLead(int theirs) {
+        boolean keeps = isBacked() && lastNanos >= unsettledUntil;
+        if (keeps) {
+            raiseTerm(theirs);
+        }
+        return keeps;
+    }
+
+    private void raiseTerm(int above) {
+        term = above + 1;
+        effects.add(new Effect.Work(term));
+    }
+
+    private void lost(NodeId other) {
         standingBy.remove(other);
-        if (state != State.FOLLOWING || !other.equals(leader)) {
+        witnesses.remove(other);
+        if (other.equals(leader)) {
+            look(Duration.ofNanos(Math.max(0, drowsyUntil - lastNanos)));
+        }
+    }
+
+    private void considerTakingOver() {
+        if (lastNanos < patientUntil) {
             return;
         }
-        if (isAnElderThere(now, REMEMBER_NANOS)) {
-            look(now);
-        } else {
-            work(now);
+        if (!witnesses.values().stream().allMatch(Witness::fresh)
+                || holders().anyMatch(holder -> !holder.equals(self))) {
+            takeOverAt = NEVER;
+            return;
+        }
+        long elders = standingBy.entrySet().stream()
+                .filter(other -> other.getKey().compareTo(self) < 0 && lastNanos - other.getValue() <= REMEMBER_NANOS)
+                .count();
+        takeOverAt = Math.min(takeOverAt, lastNanos + Math.min(elders, MOST_TURNS) * TURN_NANOS);
+        if (lastNanos >= takeOverAt) {
+            work();
         }
     }
 
-    /** Among several standbys, the one with the smallest id takes over. */
-    private boolean isAnElderThere(long now, long within) {
-        return standingBy.entrySet().stream()
-                .anyMatch(other -> other.getKey().compareTo(self) < 0 && now - other.getValue() <= within);
+    private void contend() {
+        int fence = fence(witness -> witness.fresh() && self.equals(holder(witness)));
+        if (fence >= term) {
+            raiseTerm(fence);
+        }
+        if (isConfirmed(lastNanos) && holders().anyMatch(holder -> !holder.equals(self))) {
+            Contender strongest = witnesses.values().stream()
+                    .flatMap(witness -> Stream.ofNullable(contender(witness)))
+                    .min(Contender.STRONGEST)
+                    .orElseThrow();
+            if (!strongest.id().equals(self)) {
+                rest();
+            }
+        }
     }
 
-    private void look(long now) {
-        state = State.LOOKING;
-        leader = null;
-        patientUntil = now + PATIENCE.toNanos();
-        nextLook = now;
+    private @Nullable Contender contender(Witness witness) {
+        NodeId holder = holder(witness);
+        Frame.Lease lease = witness.lease();
+        return holder == null || lease == null
+                ? null
+                : new Contender(holder, holders().filter(holder::equals).count(), lease.settled(), lease.seniority());
     }
 
-    private void work(long now) {
-        state = State.WORKING;
-        term++;
-        leader = null;
-        patientUntil = Long.MAX_VALUE;
-        nextLook = now + LATER_LOOK_NANOS;
+    private int fence(Predicate<Witness> counts) {
+        return witnesses.values().stream()
+                .filter(counts)
+                .mapToInt(witness -> witness.lease() == null
+                        ? 0
+                        : Math.min(MAX_TERM - 1, witness.lease().fence()))
+                .max()
+                .orElse(0);
+    }
+
+    private void rest() {
+        effects.add(new Effect.Rest());
+        look(PATIENCE);
+    }
+
+    private void look(Duration patience) {
+        enter(State.LOOKING);
+        patientUntil = lastNanos + patience.toNanos();
+        nextLook = lastNanos;
+    }
+
+    private void work() {
+        enter(State.WORKING);
+        term = Math.max(term, fence(_ -> true)) + 1;
+        seniority = term;
+        workingSince = lastNanos;
+        nextLook = lastNanos + LATER_LOOK_NANOS;
         effects.add(new Effect.Work(term));
+    }
+
+    private void enter(State next) {
+        state = next;
+        leader = null;
+        takeOverAt = NEVER;
+        witnesses.replaceAll((_, witness) -> new Witness(false, witness.lease()));
     }
 }

@@ -269,7 +269,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     private void inherit(List<LayerRange> cut, List<NodeId> nodes) {
         holdings().cutAs(cut);
-        holdingsOf(cut, nodes).forEach(holdings()::add);
+        // The last coordinator's machine has often taken a stage with it, and a spare must not wait for a plan.
+        Stream.concat(
+                        holdingsOf(cut, nodes).stream(),
+                        roster.working().stream().flatMap(node -> roster.holdings(node.id()).stream()))
+                .filter(holding -> roster.has(holding.node()) && cut.contains(holding.layers()))
+                .forEach(holdings()::add);
         holdings().computedBy(nodes);
         needed = 1;
     }

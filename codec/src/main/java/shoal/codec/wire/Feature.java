@@ -29,7 +29,9 @@ public enum Feature {
     /** The sender knows {@link StreamKind#GROUP}; it may still refuse such streams. */
     GROUPS(null),
     /** The sender applies the {@link ModelPreset}s of its roster when it coordinates. */
-    PRESETS(null);
+    PRESETS(null),
+    /** The sender knows leases, goes on with answers that their clients' machines own, and can coordinate without a whole model. */
+    TAKEOVER(null);
 
     private final @Nullable StreamKind stream;
 

@@ -674,6 +674,46 @@ public sealed interface Frame {
         }
     }
 
+    /**
+     * Asks a node which coordinator of a model it backs. Only a node with {@link Feature#TAKEOVER} gets it.
+     *
+     * @param claim null unless the sender leads; a leader that sends none has stepped down
+     */
+    record AskLease(Hash256 model, @Nullable LeaseClaim claim) implements Frame {}
+
+    /**
+     * A leader's claim to a node's lease.
+     *
+     * @param seniority the term in which it took over
+     * @param settled whether it has a pipeline, and has neither started nor woken just now
+     * @param dead a leader whose process it has seen end, so that its lease need not run out; or null
+     */
+    record LeaseClaim(
+            int term,
+            int seniority,
+            boolean settled,
+            @Nullable NodeId dead) {
+        public LeaseClaim {
+            requireRange("seniority", seniority, 1, term);
+        }
+    }
+
+    /**
+     * The answer to {@link AskLease}.
+     *
+     * @param holder the coordinator that the node backs, or null; seniority and settled are from its last claim
+     * @param silenceMillis since that claim
+     * @param fence the latest term in which the node has backed another than the asker, or an earlier process of it
+     */
+    record Lease(@Nullable NodeId holder, int seniority, boolean settled, long silenceMillis, int fence)
+            implements Frame {
+        public Lease {
+            requireRange("seniority", seniority, 0, Integer.MAX_VALUE);
+            requireRange("silence", silenceMillis, 0, Varint.MAX);
+            requireRange("fence", fence, 0, Integer.MAX_VALUE);
+        }
+    }
+
     /** To a machine that wants to leave or to rest: nothing is computed on it any more. */
     record Relieved(Epoch epoch) implements Frame {}
 
@@ -722,6 +762,29 @@ public sealed interface Frame {
             return new Generate(prompt, maxTokens, other, stop);
         }
     }
+
+    /** Asks a coordinator with {@link Feature#TAKEOVER} what it does at present. */
+    record AskDuty() implements Frame {}
+
+    /**
+     * The answer to {@link AskDuty}.
+     *
+     * @param model its root; zero while the coordinator has not found it
+     * @param reason why requests are refused or wait; else empty
+     */
+    record OnDuty(Hash256 model, Duty duty, String reason) implements Frame {
+        public OnDuty {
+            requireText("reason", reason, MAX_TEXT_BYTES);
+        }
+    }
+
+    /** The {@link Generate} that follows on this stream goes on behind these tokens, and is told each {@link TokenContext}. */
+    record Resume(Progress progress) implements Frame {
+        public static final int MAX_BYTES = 32 << 20;
+    }
+
+    /** What a {@link Resume} needs beside the tokens. It holds for the {@link GeneratedToken}s that follow, until the next one. */
+    record TokenContext(Provenance provenance, SamplingState state) implements Frame {}
 
     /** One stage of a running generation. */
     record StageEntry(NodeId node, LayerRange layers) {}
@@ -930,6 +993,15 @@ public sealed interface Frame {
             requireText("last event", lastEventId, MAX_TEXT_BYTES);
             requireText("user", user, MAX_TEXT_BYTES);
             requireRange("body", body.remaining(), 0, MAX_BODY_BYTES);
+        }
+    }
+
+    /** A part of an exchange with a machine that owns its client's answer. Only a peer with {@link Feature#TAKEOVER} gets it. */
+    record DoorMessage(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 96 << 20;
+
+        public DoorMessage {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
         }
     }
 

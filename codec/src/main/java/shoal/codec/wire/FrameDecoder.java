@@ -419,6 +419,22 @@ public final class FrameDecoder {
                         readEpoch(c),
                         Availability.ofNumber(c.readUnsignedByte("availability")),
                         c.readUnsignedShort("wire port"));
+            case ASK_LEASE -> new Frame.AskLease(c.readHash("model"), readFlag(c, "claims") ? readClaim(c) : null);
+            case LEASE ->
+                new Frame.Lease(
+                        readOptional(c, "holder"),
+                        readTerm(c, "seniority"),
+                        readFlag(c, "settled"),
+                        c.readVarint("silence", 0, Varint.MAX),
+                        readTerm(c, "fence"));
+            case ASK_DUTY -> new Frame.AskDuty();
+            case ON_DUTY ->
+                new Frame.OnDuty(
+                        c.readHash("model"),
+                        Duty.values()[(int) c.readVarint("duty", 0, Duty.values().length - 1)],
+                        c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case RESUME -> new Frame.Resume(Progress.read(c));
+            case TOKEN_CONTEXT -> new Frame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
             case RELIEVED -> new Frame.Relieved(readEpoch(c));
             case REST -> new Frame.Rest(readFlag(c, "rest"));
             case RESTED ->
@@ -498,7 +514,21 @@ public final class FrameDecoder {
             case DOOR_HEAD ->
                 new Frame.DoorHead(c.readUnsignedShort("status"), c.readText("content type", Frame.MAX_TEXT_BYTES));
             case DOOR_BYTES -> new Frame.DoorBytes(c.readSlice("bytes", c.remaining()));
+            case DOOR_MESSAGE -> new Frame.DoorMessage(c.readSlice("message", c.remaining()));
         };
+    }
+
+    private static Frame.LeaseClaim readClaim(ByteCursor c) {
+        return new Frame.LeaseClaim(
+                readTerm(c, "term"), readTerm(c, "seniority"), readFlag(c, "settled"), readOptional(c, "dead"));
+    }
+
+    private static int readTerm(ByteCursor c, String field) {
+        return (int) c.readVarint(field, 0, Integer.MAX_VALUE);
+    }
+
+    private static @Nullable NodeId readOptional(ByteCursor c, String field) {
+        return readFlag(c, field) ? new NodeId(c.readHash(field)) : null;
     }
 
     private static List<Frame.StageEntry> readStages(ByteCursor c) {
@@ -528,11 +558,11 @@ public final class FrameDecoder {
         return reasons[reason];
     }
 
-    private static float readFloat(ByteCursor c, String field) {
+    public static float readFloat(ByteCursor c, String field) {
         return Float.intBitsToFloat(c.readInt(field));
     }
 
-    private static List<TokenLogprob> readTop(ByteCursor c) {
+    static List<TokenLogprob> readTop(ByteCursor c) {
         return readList(
                 c,
                 "top log probabilities",
@@ -542,7 +572,7 @@ public final class FrameDecoder {
                         (int) c.readVarint("token", 0, Integer.MAX_VALUE), readFloat(c, "log probability")));
     }
 
-    private static SamplingValues readSamplingValues(ByteCursor c) {
+    public static SamplingValues readSamplingValues(ByteCursor c) {
         SamplingValues.Setting[] settings = SamplingValues.Setting.values();
         var values = new HashMap<SamplingValues.Setting, Float>();
         for (long left = c.readVarint("settings", 0, settings.length); left > 0; left--) {
@@ -761,7 +791,7 @@ public final class FrameDecoder {
         return new Epoch(c.readInt("epoch"));
     }
 
-    private static boolean readFlag(ByteCursor c, String field) {
+    public static boolean readFlag(ByteCursor c, String field) {
         int value = c.readUnsignedByte(field);
         if (value > 1) {
             throw new MalformedException(field + " is " + value + ", allowed 0..1");
@@ -769,7 +799,7 @@ public final class FrameDecoder {
         return value == 1;
     }
 
-    private static <T> List<T> readList(ByteCursor c, String field, int max, int minSizeEach, Supplier<T> element) {
+    public static <T> List<T> readList(ByteCursor c, String field, int max, int minSizeEach, Supplier<T> element) {
         int count = c.readCount(field, max, minSizeEach);
         var list = new ArrayList<T>(count);
         for (int i = 0; i < count; i++) {

@@ -6,6 +6,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 
 /** Frames to bytes. Bulk bytes are not copied: they come back as a buffer of their own, to be sent behind the first. */
 public final class FrameEncoder {
@@ -55,6 +57,7 @@ public final class FrameEncoder {
             case Frame.PictureVectors vectors -> vectors.values();
             case Frame.PictureRows rows -> rows.values();
             case Frame.DoorBytes more -> more.bytes();
+            case Frame.DoorMessage part -> part.message();
             case Frame.Audit audit -> audit.message();
             case Frame.Group group -> group.message();
             default -> null;
@@ -280,20 +283,36 @@ public final class FrameEncoder {
             case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
             case Frame.Plan f -> w.putText(f.json());
             case Frame.AskSampling _ -> {}
-            case Frame.SamplingDefaults f -> {
-                w.putVarint(f.recommended().values().size());
-                f.recommended().values().forEach((setting, value) -> putFloat(w.putVarint(setting.ordinal()), value));
-            }
+            case Frame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
             case Frame.Beat f -> w.putInt(f.epoch().number()).putInt(f.number());
             case Frame.BeatBack f ->
                 w.putInt(f.number())
                         .putInt(f.epoch().number())
                         .putByte(f.availability().number())
                         .putShort(f.wirePort());
+            case Frame.AskLease(Hash256 model, Frame.LeaseClaim claim) -> {
+                w.putHash(model).putByte(claim == null ? 0 : 1);
+                if (claim != null) {
+                    w.putVarint(claim.term()).putVarint(claim.seniority());
+                    putOptional(w.putByte(claim.settled() ? 1 : 0), claim.dead());
+                }
+            }
+            case Frame.Lease f -> {
+                putOptional(w, f.holder());
+                w.putVarint(f.seniority()).putByte(f.settled() ? 1 : 0);
+                w.putVarint(f.silenceMillis()).putVarint(f.fence());
+            }
             case Frame.Relieved f -> w.putInt(f.epoch().number());
             case Frame.Rest f -> w.putByte(f.rest() ? 1 : 0);
             case Frame.Rested f -> w.putByte(f.availability().number()).putByte(f.relieved() ? 1 : 0);
-            case Frame.AskWaiting _ -> {}
+            case Frame.AskWaiting _, Frame.AskDuty _ -> {}
+            case Frame.OnDuty f ->
+                w.putHash(f.model()).putByte(f.duty().ordinal()).putText(f.reason());
+            case Frame.Resume f -> f.progress().write(w);
+            case Frame.TokenContext f -> {
+                f.provenance().write(w);
+                putFloat(w, f.state().mu());
+            }
             case Frame.Waiting f -> w.putText(f.reason());
             case Frame.Envelope f -> w.putText(f.json());
             case Frame.Redeem f -> {
@@ -354,8 +373,20 @@ public final class FrameEncoder {
             case Frame.DoorAsk f ->
                 w.putText(f.method()).putText(f.path()).putText(f.lastEventId()).putText(f.user());
             case Frame.DoorHead f -> w.putShort(f.status()).putText(f.contentType());
-            case Frame.DoorBytes _ -> {}
+            case Frame.DoorBytes _, Frame.DoorMessage _ -> {}
         }
+    }
+
+    private static void putOptional(ByteWriter w, @Nullable NodeId node) {
+        w.putByte(node == null ? 0 : 1);
+        if (node != null) {
+            w.putHash(node.hash());
+        }
+    }
+
+    public static void putSamplingValues(ByteWriter w, SamplingValues values) {
+        w.putVarint(values.values().size());
+        values.values().forEach((setting, value) -> putFloat(w.putVarint(setting.ordinal()), value));
     }
 
     private static void putStages(ByteWriter w, List<Frame.StageEntry> stages) {
@@ -410,11 +441,11 @@ public final class FrameEncoder {
         }
     }
 
-    private static void putFloat(ByteWriter w, float value) {
+    public static void putFloat(ByteWriter w, float value) {
         w.putInt(Float.floatToRawIntBits(value));
     }
 
-    private static void putTop(ByteWriter w, List<TokenLogprob> top) {
+    static void putTop(ByteWriter w, List<TokenLogprob> top) {
         w.putVarint(top.size());
         for (TokenLogprob entry : top) {
             w.putVarint(entry.token());

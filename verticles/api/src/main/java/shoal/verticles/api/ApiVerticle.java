@@ -12,14 +12,11 @@ import io.vertx.ext.web.handler.BodyHandler;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.generation.Generator;
@@ -41,6 +38,7 @@ import shoal.verticles.api.routing.DoorServer;
 import shoal.verticles.api.routing.Doors;
 import shoal.verticles.api.routing.Gateway;
 import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.OwnCoordinator;
 import shoal.verticles.api.routing.WakeFirst;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -60,7 +58,7 @@ public final class ApiVerticle extends VerticleBase {
     private final PeerRoute peerRoute;
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
-    private Supplier<Map<String, ModelPreset>> presets = Map::of;
+    private ModelRouter.Membership membership = ModelRouter.Membership.NONE;
     private boolean isGateway;
     private int port;
 
@@ -92,18 +90,20 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
-    /** Call it before the verticle is deployed. @param given as for {@link ModelRouter} */
-    public ApiVerticle expecting(Supplier<Map<String, ModelPreset>> given) {
-        presets = given;
+    /** Call it before the verticle is deployed. */
+    public ApiVerticle memberOf(ModelRouter.Membership given) {
+        membership = given;
         return this;
     }
 
     @Override
     public Future<?> start() {
-        var inner = new DoorServer(vertx, endpoint, profile, key, () -> port);
+        var metrics = new ApiMetrics();
+        var own = new OwnCoordinator(bus, metrics);
+        var inner = new DoorServer(vertx, endpoint, profile, key, () -> port, own, metrics);
         return vertx.createHttpServer(
                         new HttpServerOptions().setHost(settings.host()).setPort(settings.port()))
-                .requestHandler(routes(inner))
+                .requestHandler(routes(inner, own, metrics))
                 .listen()
                 .onSuccess(server -> {
                     port = server.actualPort();
@@ -128,12 +128,11 @@ public final class ApiVerticle extends VerticleBase {
         return mounted;
     }
 
-    private Router routes(DoorServer inner) {
-        var metrics = new ApiMetrics();
+    private Router routes(DoorServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
-        var doors = new Doors(vertx, endpoint, bus, profile);
-        var models = new ModelRouter(bus, bodies, metrics, doors, inner, presets);
+        var doors = new Doors(vertx, endpoint, bus, profile, !isGateway);
+        var models = new ModelRouter(bus, bodies, metrics, doors, inner, own, membership);
         var generator = new Generator(vertx, bus, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, profile);
 
@@ -154,7 +153,7 @@ public final class ApiVerticle extends VerticleBase {
         new AnthropicRoutes(models, generator).mount(router);
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
-        new EmbeddingRoutes(bus, models, bodies, metrics).mount(router);
+        new EmbeddingRoutes(models, bodies, metrics).mount(router);
         new GatekeeperRoutes(bus, models).mount(router);
         if (isGateway) {
             new Gateway(bus, doors).start();

@@ -38,9 +38,22 @@ record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMe
     }
 
     private void nodes(RoutingContext request) {
-        bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
-                .onFailure(request::fail)
-                .onSuccess(state -> Replies.write(request, 200, SwarmPages.nodes(state)));
+        models.forwardToLeader(request)
+                .compose(answered -> answered
+                        ? Future.succeededFuture()
+                        : bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                                .onSuccess(state -> Replies.write(
+                                        request,
+                                        200,
+                                        withCoordinator(SwarmPages.nodes(state), models.overviewOf(state)))))
+                .onFailure(request::fail);
+    }
+
+    private static ObjectNode withCoordinator(ObjectNode json, ModelRouter.Overview swarm) {
+        if (swarm.coordinator() instanceof NodeId id) {
+            json.putObject("coordinator").put("id", id.toHex()).put("name", swarm.machine());
+        }
+        return json;
     }
 
     private void plan(RoutingContext request) {
@@ -84,12 +97,12 @@ record StatusRoutes(CommandBus bus, JsonBodies bodies, ModelRouter models, ApiMe
     }
 
     void health(RoutingContext request) {
-        models.swarm().onFailure(request::fail).onSuccess(state -> {
+        models.overview(request).onFailure(request::fail).onSuccess(state -> {
             ObjectNode health = Replies.object().put("status", state.ready() ? "ok" : "not ready");
             if (!state.ready()) {
                 health.put("reason", state.trouble());
             }
-            Replies.write(request, state.ready() ? 200 : 503, health);
+            Replies.write(request, state.ready() ? 200 : 503, withCoordinator(health, state));
         });
     }
 

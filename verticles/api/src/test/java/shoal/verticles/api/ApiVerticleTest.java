@@ -32,6 +32,7 @@ import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -158,7 +159,7 @@ final class ApiVerticleTest {
     @Test
     void aSilentWholeAnswerIsPaddedAndStaysJson() throws Exception {
         var ended = new Local.GenerationNews.Ended(
-                List.of(new ReplyEvent.Text("late")), true, null, 1, 0, 0, 0, List.of(), 0, true);
+                List.of(new ReplyEvent.Text("late")), Frame.StopReason.EOS, null, 1, 0, 0, 0, List.of(), 0, true, null);
         assertEquals(
                 "late",
                 JsonMapper.shared()

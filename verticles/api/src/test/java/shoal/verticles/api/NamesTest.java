@@ -26,6 +26,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
+import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -86,7 +87,8 @@ final class NamesTest {
             started = start;
             return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
         });
-        var api = new ApiVerticle(endpoint, bus, profile, null).expecting(() -> presets);
+        var api = new ApiVerticle(endpoint, bus, profile, null)
+                .memberOf(new ModelRouter.Membership(() -> "", () -> presets, () -> false));
         vertx.deployVerticle(api).await();
         port = URI.create(api.baseUrl()).getPort();
     }

@@ -11,7 +11,11 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.SamplingState;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -89,11 +93,15 @@ final class ScriptedCoordinator implements AutoCloseable {
             bus.tell(
                     Addresses.generation(start.id()),
                     new Local.GenerationNews.Piece(
-                            List.of(event), start.chances() ? List.of(chance, chance) : List.of()));
+                            List.of(event),
+                            start.chances() ? List.of(chance, chance) : List.of(),
+                            new ChosenToken(5, -1, List.of(), SamplingState.START),
+                            Provenance.NONE));
         }
         bus.tell(
                 Addresses.generation(start.id()),
-                new Local.GenerationNews.Ended(List.of(), true, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
+                new Local.GenerationNews.Ended(
+                        List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
         return Future.succeededFuture(new Local.GenerationAccepted("m", PROMPT));
     }
 

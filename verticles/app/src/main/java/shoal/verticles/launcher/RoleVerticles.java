@@ -24,6 +24,7 @@ import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
+import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -133,7 +134,12 @@ record RoleVerticles(
             all.add(new GuardVerticle(quic, bus, profile, role));
         }
         if (role == Role.COORDINATOR) {
-            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile, withOwnTemplate()).tracedBy(tracer)));
+            all.add(quic.beside(new CoordinatorVerticle(quic, bus, profile, withOwnTemplate())
+                    .tracedBy(tracer)
+                    .inSwarmOf(
+                            book == null || book.isOwner()
+                                    ? 0
+                                    : book.roster().charter().modelBytes())));
         }
         return all;
     }
@@ -173,15 +179,25 @@ record RoleVerticles(
         }
         if (role == Role.COORDINATOR) {
             return new ApiVerticle(quic, bus, profile, apiKey())
-                    .expecting(this::presets)
+                    .memberOf(membership())
                     .tracedBy(tracer);
         }
         boolean asks = book != null && !book.isOwner() && book.right().includes(Right.ASK);
         return asks
                 ? ApiVerticle.gateway(quic, bus, profile, apiKey())
-                        .expecting(this::presets)
+                        .memberOf(membership())
                         .tracedBy(tracer)
                 : null;
+    }
+
+    private ModelRouter.Membership membership() {
+        SwarmBook known = book;
+        return known == null
+                ? ModelRouter.Membership.NONE
+                : new ModelRouter.Membership(
+                        known::name,
+                        this::presets,
+                        () -> known.roster().charter().isPrivate());
     }
 
     private ModelPreset withOwnTemplate() throws IOException {

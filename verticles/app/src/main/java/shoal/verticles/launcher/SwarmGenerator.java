@@ -13,17 +13,13 @@ import java.util.function.Consumer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.dht.DhtKeys;
+import shoal.codec.serving.Request;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProviderRecord;
-import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
-import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.Coordinators;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
@@ -68,14 +64,9 @@ final class SwarmGenerator implements TabGenerator {
     }
 
     private Future<List<Contact>> coordinators() {
-        var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        return bus.ask(Addresses.FIND_PROVIDERS, key)
-                .map(found -> found.records().stream()
-                        .map(SignedRecord::record)
-                        .filter(record ->
-                                new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text()))
-                        .map(ProviderRecord::provider)
-                        .filter(coordinator -> profile.coordinator().trusts(coordinator.id()))
+        return Coordinators.listed(bus, profile.cluster().name(), peers.nodeId())
+                .map(all -> all.stream()
+                        .filter(each -> profile.coordinator().trusts(each.id()))
                         .toList());
     }
 

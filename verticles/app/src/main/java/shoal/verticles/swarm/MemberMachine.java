@@ -18,7 +18,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 
-/** What {@code shoal join} runs: a node, and coordinators for as long as the roster makes this machine the standby. */
+/** What {@code shoal join} runs: a node, and coordinators for as long as the roster lets this machine take over. */
 public final class MemberMachine implements AutoCloseable {
     private final MachineSettings settings;
     private final SwarmBook book;

@@ -63,7 +63,11 @@ final class ModelMirror extends VerticleBase {
             whole.clear();
         }
         List<String> models = charter.models();
-        boolean mirrors = book.right() == Right.COORDINATE || book.right() == Right.FILES;
+        boolean mirrors = book.right() == Right.FILES
+                || book.roster()
+                        .standby()
+                        .filter(first -> first.id().equals(book.machine()))
+                        .isPresent();
         if (!mirrors || fetching || whole.containsAll(models) || System.nanoTime() - notBeforeNanos < 0) {
             return;
         }

@@ -108,8 +108,8 @@ public final class OwnerMachine implements AutoCloseable {
                                 .filter(file -> file.name().equals(model))
                                 .map(file -> file.link().toMagnet())
                                 .toList());
-                if (roster.standby().isPresent()) {
-                    reader.set("coordinator.standby=true"); // The standby may be in the middle of answers.
+                if (roster.successors().findAny().isPresent()) {
+                    reader.set("coordinator.standby=true"); // A member may be in the middle of answers.
                 }
                 if (roster.charter().isPrivate()) {
                     reader.option("--private", "coordinator.privateNodes", ownIds);

@@ -37,7 +37,7 @@ public final class SwarmView {
         this.book = book;
         this.page = page;
         peers = node.peers();
-        doors = new Doors(peers.vertx(), peers, node.bus(), node.profile());
+        doors = new Doors(peers.vertx(), peers, node.bus(), node.profile(), false);
         loop = peers.vertx().getOrCreateContext();
     }
 

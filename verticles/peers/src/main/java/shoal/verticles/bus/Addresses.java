@@ -11,6 +11,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.Frame;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -151,9 +152,11 @@ public final class Addresses {
     /** The coordinator answers. */
     public static final Ask<Local.AskGatekeeper, Local.GatekeeperTold> GATEKEEPER = new Ask<>("local.gatekeeper");
 
-    /** The HTTP server answers true once it listens to the generation. */
-    public static final Ask<Local.GenerationInherited, Boolean> GENERATION_INHERITED =
-            new Ask<>("local.generation-inherited");
+    /** The coordinator answers. */
+    public static final Ask<Local.AskJournal, Local.InJournal> JOURNAL = new Ask<>("local.journal");
+
+    /** The coordinator answers. */
+    public static final Ask<Frame.AskDuty, Frame.OnDuty> DUTY = new Ask<>("local.duty");
 
     /** The coordinator listens. */
     public static final Topic<Local.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");

@@ -28,7 +28,11 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
@@ -340,6 +344,9 @@ public sealed interface Local {
             public record Excerpt(String name, String text) {}
         }
 
+        /** A request as the journal has it. Unless it is {@link Resumed}, the journal's tokens are told first. */
+        record Journalled(Frame.JournalBegun begun) implements Prompt {}
+
         /** Token ids, to which nothing is added. */
         record Tokens(List<Integer> ids) implements Prompt {}
 
@@ -412,21 +419,25 @@ public sealed interface Local {
         }
     }
 
+    /** What a coordinator is asked to compute. */
+    sealed interface Job extends Local {
+        /** No other job at that coordinator has it. */
+        String id();
+
+        /** The same job under another id, and for a generation from where another coordinator has brought it. */
+        Job as(String other, @Nullable Resumed from);
+    }
+
     /**
      * Starts a generation. Its news go to {@link Addresses#generation}, where the caller must be listening already.
      *
-     * @param id chosen by the caller
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
      * @param truncation null if a prompt that is too long is refused
      * @param chances whether each token's log probability is told
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
-     * @param user the client's name in the fair queue
-     * @param form how it is told to its client, for another coordinator that may go on with it; null if none should
-     * @param streamed whether the client sees tokens before the last one
-     * @param receipt whether the end is to have one
-     * @param trace the span of the HTTP request; null if it has none
+     * @param resumed null unless another coordinator has accepted the request before
      */
     record StartGeneration(
             String id,
@@ -439,35 +450,72 @@ public sealed interface Local {
             @Nullable Truncation truncation,
             boolean chances,
             boolean scorePrompt,
-            String user,
-            @Nullable String form,
-            boolean streamed,
-            boolean receipt,
-            @Nullable TraceContext trace)
-            implements Local {
-        /** The same request for what truncation has left of its prompt. */
-        public StartGeneration truncatedTo(Prompt rest) {
+            Client client,
+            @Nullable Resumed resumed)
+            implements Job {
+        /** The same request for another text, or within other limits. */
+        public StartGeneration asking(Prompt other, int tokens, List<String> stops, @Nullable Truncation cut) {
             return new StartGeneration(
+                    id, other, tokens, sampling, chosen, stops, endTokens, cut, chances, scorePrompt, client, resumed);
+        }
+
+        @Override
+        public StartGeneration as(String other, @Nullable Resumed from) {
+            return with(other, client, from);
+        }
+
+        /** The same request of this user in the fair queue. */
+        public StartGeneration by(String user) {
+            return with(
                     id,
-                    rest,
+                    new Client(
+                            client.answer(), user, client.form(), client.streamed(), client.receipt(), client.trace()),
+                    resumed);
+        }
+
+        private StartGeneration with(String job, Client of, @Nullable Resumed from) {
+            return new StartGeneration(
+                    job,
+                    prompt,
                     maxTokens,
                     sampling,
                     chosen,
                     stop,
                     endTokens,
-                    null,
+                    truncation,
                     chances,
                     scorePrompt,
-                    user,
-                    form,
-                    streamed,
-                    receipt,
-                    trace);
+                    of,
+                    from);
         }
     }
 
-    /** An answer that another coordinator began is told here, from its first token on. @param form as it was begun with */
-    record GenerationInherited(String id, String form, GenerationAccepted accepted) implements Local {}
+    /**
+     * Says for whom an answer is.
+     *
+     * @param answer the id by which the client knows it
+     * @param user the client's name in the fair queue
+     * @param form how it is written, for another machine from which the client may fetch it; null if it will not
+     * @param streamed whether the client sees tokens before the last one
+     * @param receipt whether the end is to have one
+     * @param trace the span of the HTTP request; null if it has none
+     */
+    record Client(
+            String answer,
+            String user,
+            @Nullable String form,
+            boolean streamed,
+            boolean receipt,
+            @Nullable TraceContext trace) {}
+
+    /** @param prompt as the first coordinator has tokenized it. A chat template may give another at a later hour. */
+    record Resumed(List<Integer> prompt, Progress progress) {}
+
+    /** Asks the journal for an answer that a client wants to fetch. */
+    record AskJournal(String answer) implements Local {}
+
+    /** @param begun null if the journal does not have it */
+    record InJournal(Frame.@Nullable JournalBegun begun) implements Local {}
 
     /** The answer to a {@link StartGeneration}: the generation runs, or the coordinator refuses it. */
     sealed interface Admission extends Local {}
@@ -558,7 +606,7 @@ public sealed interface Local {
             @Nullable Boolean truncate,
             int maxTokens,
             int dimensions)
-            implements Local {
+            implements Job {
         public Embed(
                 @Nullable String query,
                 List<Prompt> inputs,
@@ -566,6 +614,11 @@ public sealed interface Local {
                 int maxTokens,
                 int dimensions) {
             this(UUID.randomUUID().toString(), query, inputs, truncate, maxTokens, dimensions);
+        }
+
+        @Override
+        public Embed as(String other, @Nullable Resumed from) {
+            return new Embed(other, query, inputs, truncate, maxTokens, dimensions);
         }
     }
 
@@ -586,21 +639,21 @@ public sealed interface Local {
          * @param events what can be shown now
          * @param chances the token itself and after it the likeliest ones, if log probabilities were asked for, else none
          */
-        record Piece(List<ReplyEvent> events, List<TokenChance> chances) implements GenerationNews {}
+        record Piece(List<ReplyEvent> events, List<TokenChance> chances, ChosenToken token, Provenance provenance)
+                implements GenerationNews {}
 
         /**
          * @param events what was held back until the end
-         * @param stopped true for an end that the model or a stop text chose, false for the limit
          * @param stopText the stop text that ended it, or null
          * @param cachedTokens how many tokens of the prompt came from the prefix cache
          * @param stages that computed the last token
          * @param recoveries how often other machines took over for one that was lost
-         * @param exact whether all machines that computed for it compute the same bits
+         * @param exact as {@link Provenance#exact}
          * @param receipt signed, as JSON; null unless it was asked for
          */
         record Ended(
                 List<ReplyEvent> events,
-                boolean stopped,
+                Frame.StopReason reason,
                 @Nullable String stopText,
                 int tokens,
                 int cachedTokens,
@@ -611,35 +664,33 @@ public sealed interface Local {
                 boolean exact,
                 @Nullable String receipt)
                 implements GenerationNews {
-            /** Without a receipt. */
-            public Ended(
-                    List<ReplyEvent> events,
-                    boolean stopped,
-                    @Nullable String stopText,
-                    int tokens,
-                    int cachedTokens,
-                    long firstTokenMicros,
-                    long totalMicros,
-                    List<StageRun> stages,
-                    int recoveries,
-                    boolean exact) {
-                this(
+            /** True for an end that the model or the client chose, false for the limit. */
+            public boolean stopped() {
+                return reason != Frame.StopReason.LENGTH;
+            }
+
+            public Ended timedBy(AnswerClock clock) {
+                return new Ended(
                         events,
-                        stopped,
+                        reason,
                         stopText,
                         tokens,
                         cachedTokens,
-                        firstTokenMicros,
-                        totalMicros,
+                        clock.firstMicros(),
+                        clock.totalMicros(),
                         stages,
                         recoveries,
                         exact,
-                        null);
+                        receipt);
             }
         }
 
+        /** @param code {@link ErrorCode#NOT_READY} if another coordinator may go on with the job */
         record Broken(ErrorCode code, String message) implements GenerationNews, Admission, EmbedOutcome {}
     }
+
+    /** The coordinator cannot take a job as it is, by the client's fault. */
+    record BadRequest(String message) implements Local {}
 
     /**
      * How the swarm is.
@@ -654,6 +705,7 @@ public sealed interface Local {
      * @param trouble why it is not ready, else empty
      * @param nodes the machines that answered just now
      * @param waitsForNodes whether it cannot become ready until another machine joins
+     * @param leads whether this process coordinates the model
      */
     record SwarmState(
             @Nullable String model,
@@ -665,7 +717,8 @@ public sealed interface Local {
             List<NodeState> nodes,
             boolean waitsForNodes,
             AuditState audits,
-            List<GroupState> groups)
+            List<GroupState> groups,
+            boolean leads)
             implements Local {
         public SwarmState(
                 @Nullable String model,
@@ -675,7 +728,18 @@ public sealed interface Local {
                 String trouble,
                 int generations,
                 List<NodeState> nodes) {
-            this(model, facts, ready, accepting, trouble, generations, nodes, false, AuditState.NONE, List.of());
+            this(
+                    model,
+                    facts,
+                    ready,
+                    accepting,
+                    trouble,
+                    generations,
+                    nodes,
+                    false,
+                    AuditState.NONE,
+                    List.of(),
+                    accepting);
         }
     }
 

@@ -3,42 +3,54 @@ package shoal.verticles.client;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.serving.AnswerOwner;
+import shoal.codec.serving.AnswerOwner.Effect;
+import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProviderRecord;
-import shoal.codec.wire.Role;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
-import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Coordinators;
+import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.WakeRequest;
 
-/**
- * One question to a coordinator, and to those that take over from it. Tokens depend on the request alone, so the successor says the
- * same again; only what was not heard yet is passed on. One event loop.
- */
+/** One question to a coordinator by QUIC. An {@link AnswerOwner} takes it on to those that take over. One event loop. */
 final class Asking {
-    /** After so long without a word others are asked whether they have taken over; one that has not says so. */
-    private static final Duration SILENCE = Duration.ofSeconds(2);
+    private static final Logger LOG = LoggerFactory.getLogger(Asking.class);
 
-    private static final long LOOK_MILLIS = 500;
+    /** A silent coordinator is asked at this interval what it waits for. */
+    private static final long WHY_MILLIS = 500;
+
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
-
-    /** Others may take so long to take over. */
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     private final Vertx vertx;
@@ -46,29 +58,32 @@ final class Asking {
     private final Frame.Generate original;
     private final @Nullable SamplingValues chosen;
     private final GenerateClient.Listener heard;
-
     private final Promise<GenerateClient.Answer> whole = Promise.promise();
     private final List<Frame.GeneratedToken> pieces = new ArrayList<>();
     private final StringBuilder text = new StringBuilder();
-    private final List<Other> others = new ArrayList<>();
-    private Frame.@Nullable GenerationStarted started;
+
+    /** The addresses that the caller has named and that have not answered yet. */
+    private final Set<Endpoint> unreached = new LinkedHashSet<>();
+
+    private final Set<Endpoint> dialling = new HashSet<>();
+    private final Map<NodeId, Supplier<Future<PeerConnection>>> coordinators = new LinkedHashMap<>();
+    private @Nullable MachineDriver<Input<Frame>, Effect<Frame>> driver;
     private @Nullable Telling telling;
-    private @Nullable Telling trying;
-    private PeerRefusedException lost =
-            new PeerRefusedException(ErrorCode.LOST, "the coordinator is silent. Ask again.");
+    private Frame.@Nullable GenerationStarted started;
+
+    /** What happens if the first coordinator refuses; null once it is known that another may go on. */
+    private @Nullable Consumer<PeerRefusedException> refused;
+
+    /** The root of the first coordinator's model; null if its version does not tell. */
+    private @Nullable Hash256 model;
+
+    /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
+    private Frame.@Nullable Generate request;
+
     private long heardNanos = System.nanoTime();
-    private int turn;
     private boolean hasWoken;
     private boolean wantsReceipt;
     private String waitingReason = "";
-
-    /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
-    private Frame.Generate request;
-
-    /** A connection to a coordinator that may continue the answer. */
-    private interface Other {
-        Future<PeerConnection> connect();
-    }
 
     Asking(
             Vertx vertx,
@@ -79,7 +94,6 @@ final class Asking {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.original = request;
-        this.request = request;
         this.chosen = chosen;
         this.heard = heard;
     }
@@ -88,17 +102,19 @@ final class Asking {
         return whole.future();
     }
 
-    /** @param coordinators the first of them that answers is asked; the others are, beside those that it knows, when it is lost */
-    void begin(List<Endpoint> coordinators) {
-        long timer = vertx.setPeriodic(LOOK_MILLIS, _ -> {
-            look();
-            if (telling != null && silenceNanos() > TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS)) {
+    /** @param named the first of them that answers is asked; the others are, beside those that it knows, when it is lost */
+    void begin(List<Endpoint> named) {
+        long timer = vertx.setPeriodic(WHY_MILLIS, _ -> {
+            if (telling != null && System.nanoTime() - heardNanos > TimeUnit.MILLISECONDS.toNanos(WHY_MILLIS)) {
                 telling.askWhy();
             }
         });
-        whole.future().onComplete(_ -> vertx.cancelTimer(timer));
-        coordinators.forEach(each -> others.add(() -> endpoint.connect(each)));
-        askFirst(coordinators, 0);
+        whole.future().onComplete(_ -> {
+            vertx.cancelTimer(timer);
+            stop();
+        });
+        unreached.addAll(named);
+        askFirst(named, 0);
     }
 
     /** Call it before {@link #begin}. */
@@ -107,168 +123,253 @@ final class Asking {
     }
 
     void withdraw() {
-        if (whole.tryFail("the request was withdrawn") && telling != null) {
-            telling.stream.reset();
+        whole.tryFail("the request was withdrawn");
+    }
+
+    private void stop() {
+        if (driver != null) {
+            driver.stop();
+        }
+        if (telling != null) {
+            telling.close();
         }
     }
 
-    private void askFirst(List<Endpoint> coordinators, int index) {
-        boolean last = index + 1 == coordinators.size();
-        endpoint.connect(coordinators.get(index))
-                .compose(peer ->
-                        Future.all(learnOthers(peer), learnSampling(peer)).compose(_ -> peer.open(StreamKind.GENERATE)))
-                .onFailure(failure -> wakeOr(coordinators, index, failure, () -> {
-                    if (last) {
-                        whole.tryFail(failure);
-                    } else {
-                        askFirst(coordinators, index + 1);
-                    }
-                }))
-                .onSuccess(stream -> {
-                    if (whole.future().isComplete()) {
-                        stream.reset();
-                        return;
-                    }
-                    telling = new Telling(
-                            stream,
-                            others.get(index),
-                            refusal -> wakeOr(coordinators, index, refusal, () -> {
-                                if (last || refusal.code() != ErrorCode.NOT_READY) {
-                                    whole.tryFail(refusal);
-                                } else {
-                                    askFirst(coordinators, index + 1);
-                                }
-                            }));
-                    telling.ask();
-                });
+    private void askFirst(List<Endpoint> named, int index) {
+        Consumer<Throwable> next = failure -> wakeOr(named, index, failure, () -> {
+            boolean isAnswer = failure instanceof PeerRefusedException refusal
+                    && telling != null
+                    && refusal.code() != ErrorCode.NOT_READY;
+            if (index + 1 == named.size() || isAnswer) {
+                whole.tryFail(failure);
+            } else {
+                askFirst(named, index + 1);
+            }
+        });
+        telling = null;
+        reach(named.get(index))
+                .compose(peer -> learnOthers(peer)
+                        .compose(_ -> peer.has(Feature.TAKEOVER) ? duty(peer) : Future.succeededFuture())
+                        .map(duty -> own(peer.id(), duty, next)))
+                .onFailure(next::accept);
+    }
+
+    private NodeId own(NodeId first, Frame.@Nullable OnDuty duty, Consumer<Throwable> next) {
+        boolean follows = duty != null && (duty.duty() == Duty.STANDING_BY || duty.duty() == Duty.TAKING_OVER);
+        model = duty == null ? null : duty.model();
+        refused = follows ? null : next::accept;
+        if (!whole.future().isComplete()) {
+            driver = new MachineDriver<>(
+                    vertx, new AnswerOwner<>(), new Input.Tick<>(), this::carryOut, (_, fault) -> whole.tryFail(fault));
+            feed(new Input.Known<>(List.copyOf(coordinators.keySet())));
+            feed(new Input.Begin<>(follows ? null : first));
+        }
+        return first;
+    }
+
+    private void feed(Input<Frame> input) {
+        if (driver != null) {
+            driver.feed(input);
+        }
+    }
+
+    private Future<PeerConnection> reach(Endpoint address) {
+        return endpoint.connect(address).onSuccess(peer -> {
+            unreached.remove(address);
+            coordinators.put(peer.id(), () -> endpoint.connect(address));
+        });
     }
 
     /** A coordinator that is not ready may have nodes that sleep. If it wakes them, it is asked once more. */
-    private void wakeOr(List<Endpoint> coordinators, int index, Throwable failure, Runnable otherwise) {
+    private void wakeOr(List<Endpoint> named, int index, Throwable failure, Runnable otherwise) {
         if (hasWoken || !(failure instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY)) {
             otherwise.run();
             return;
         }
-        telling = null;
-        endpoint.connect(coordinators.get(index))
-                .compose(peer -> WakeRequest.send(
-                        peer, reason -> LoggerFactory.getLogger(Asking.class).warn("{}", reason)))
+        endpoint.connect(named.get(index))
+                .compose(peer -> WakeRequest.send(peer, reason -> LOG.warn("{}", reason)))
                 .otherwise(false)
                 .onSuccess(woken -> {
                     hasWoken = woken;
                     if (woken) {
-                        askFirst(coordinators, index);
+                        askFirst(named, index);
                     } else {
                         otherwise.run();
                     }
                 });
     }
 
-    private Future<Void> learnSampling(PeerConnection peer) {
+    private Future<Frame.Generate> learnSampling(PeerConnection peer) {
         SamplingValues own = chosen;
-        if (own == null) {
-            return Future.succeededFuture();
+        if (own == null || request != null) {
+            return Future.succeededFuture(Objects.requireNonNullElse(request, original));
         }
         return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), PATIENCE).transform(answer -> {
-            if (answer.cause() instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY) {
-                return Future.failedFuture(refusal);
+            if (isNotReady(answer.cause())) {
+                return Future.failedFuture(answer.cause());
             }
             // An older coordinator does not know the question and resets the stream.
-            request = answer.result() instanceof Frame.SamplingDefaults(SamplingValues recommended)
-                    ? original.withSampling(own.over(recommended).applyTo(original.sampling()))
-                    : original;
-            return Future.succeededFuture();
+            return Future.succeededFuture(
+                    answer.result() instanceof Frame.SamplingDefaults(SamplingValues recommended)
+                            ? original.withSampling(own.over(recommended).applyTo(original.sampling()))
+                            : original);
         });
     }
 
+    private static boolean isNotReady(@Nullable Throwable failure) {
+        return failure instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY;
+    }
+
     /** The cluster's other coordinators, as the first one knows them. */
-    private Future<Void> learnOthers(PeerConnection peer) {
+    private Future<?> learnOthers(PeerConnection peer) {
         if (peer.cluster().isEmpty()) {
             return Future.succeededFuture();
         }
         return peer.ask(StreamKind.DHT, new Frame.FindProviders(DhtKeys.cluster(peer.cluster())), ASK_TIMEOUT)
                 .onSuccess(answer -> {
                     if (answer instanceof Frame.Providers providers) {
-                        providers.records().stream()
-                                .map(SignedRecord::record)
-                                .filter(record -> new String(record.payload(), StandardCharsets.UTF_8)
-                                        .equals(Role.COORDINATOR.text()))
-                                .map(ProviderRecord::provider)
-                                .filter(contact -> !contact.id().equals(peer.id()))
-                                .forEach(contact -> others.add(() -> endpoint.connect(contact)));
+                        Coordinators.among(providers.records(), peer.id())
+                                .forEach(other -> coordinators.putIfAbsent(other.id(), () -> endpoint.connect(other)));
                     }
                 })
-                .transform(_ -> Future.succeededFuture());
+                .otherwiseEmpty();
     }
 
-    private long silenceNanos() {
-        return System.nanoTime() - heardNanos;
+    private Future<PeerConnection> connect(NodeId coordinator) {
+        return Objects.requireNonNull(coordinators.get(coordinator)).get();
     }
 
-    /** Not before the first piece: what one says can't be told from another model's answer yet. */
-    private boolean isAnotherWanted() {
-        return !pieces.isEmpty()
-                && !whole.future().isComplete()
-                && (telling == null || silenceNanos() > SILENCE.toNanos());
+    private static Future<Frame.OnDuty> duty(PeerConnection peer) {
+        return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), PATIENCE).map(Frame.OnDuty.class::cast);
     }
 
-    /** Asks another one, if there is a reason to. */
-    private void look() {
-        if (!isAnotherWanted()) {
+    /** Where a model's root is not told, only the tokens that a coordinator repeats show that it has the same. So there must be some. */
+    private Future<Input<Frame>> ask(PeerConnection peer) {
+        if (peer.has(Feature.TAKEOVER)) {
+            return duty(peer)
+                    .map(told -> new Input.Replied<>(
+                            peer.id(),
+                            (model == null ? !pieces.isEmpty() : model.equals(told.model())) ? told.duty() : null,
+                            told.reason()));
+        }
+        boolean counts = !pieces.isEmpty() || telling != null && telling.coordinator.equals(peer.id());
+        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), ASK_TIMEOUT)
+                .transform(answer -> Future.succeededFuture(new Input.Replied<>(
+                        peer.id(), !counts ? null : isNotReady(answer.cause()) ? Duty.STANDING_BY : Duty.SERVING, "")));
+    }
+
+    private void carryOut(Effect<Frame> effect) {
+        switch (effect) {
+            case Effect.Start<Frame> wish -> telling = new Telling(wish);
+            case Effect.Stop<Frame> _ -> Objects.requireNonNull(telling).close();
+            case Effect.Ask<Frame>(NodeId coordinator) ->
+                connect(coordinator)
+                        .compose(this::ask)
+                        .otherwise(new Input.Replied<>(coordinator, null, ""))
+                        .onSuccess(this::feed);
+            case Effect.Discover<Frame>() ->
+                List.copyOf(unreached).stream()
+                        .filter(dialling::add)
+                        .forEach(address -> reach(address)
+                                .onComplete(_ -> dialling.remove(address))
+                                .onSuccess(peer -> feed(new Input.Known<>(List.of(peer.id())))));
+            case Effect.Deliver<Frame>(Frame frame) -> {
+                var piece = (Frame.GeneratedToken) frame;
+                pieces.add(piece);
+                heardNanos = System.nanoTime();
+                tell(piece.token(), piece.text());
+            }
+            case Effect.End<Frame>(Frame last) -> end(last);
+            case Effect.Fail<Frame>(String why) -> whole.tryFail(new PeerRefusedException(ErrorCode.LOST, why));
+        }
+    }
+
+    private void tell(@Nullable Integer token, String more) {
+        text.append(more);
+        try {
+            heard.hear(token, more);
+        } catch (RuntimeException unheard) {
+            whole.tryFail(unheard);
+        }
+    }
+
+    private void end(Frame last) {
+        if (last instanceof Frame.Refused(ErrorCode code, String message)) {
+            whole.tryFail(new PeerRefusedException(code, message));
             return;
         }
-        if (telling == null && (others.isEmpty() || silenceNanos() > PATIENCE.toNanos())) {
-            whole.tryFail(lost);
-        } else if (trying == null && !others.isEmpty()) {
-            Other next = others.get(turn++ % others.size());
-            if (telling != null && telling.other == next) {
-                return; // it is the silent one
-            }
-            next.connect().compose(peer -> peer.open(StreamKind.GENERATE)).onSuccess(stream -> {
-                if (trying == null && isAnotherWanted()) { // while this way was made, another one may have gone on
-                    trying = new Telling(stream, next, _ -> {});
-                    trying.ask();
-                } else {
-                    stream.reset();
-                }
-            });
-        }
+        var done = (Frame.GenerationDone) last;
+        tell(null, done.text());
+        whole.tryComplete(new GenerateClient.Answer(
+                started == null ? List.of() : started.promptTokens(),
+                started == null ? List.of() : started.stages(),
+                pieces.stream().map(Frame.GeneratedToken::token).toList(),
+                List.copyOf(pieces),
+                text.toString(),
+                done.stopped(),
+                done.firstTokenMicros(),
+                done.totalMicros(),
+                Objects.requireNonNull(telling).receipt,
+                done.exact()));
     }
 
     /** One coordinator's answer. */
     private final class Telling {
-        private final FrameStream stream;
-        private final Other other;
-        private final Consumer<PeerRefusedException> refused;
-        private Frame.@Nullable GenerationStarted begun;
+        private final int attempt;
+        private final NodeId coordinator;
+        private @Nullable FrameStream stream;
+        private Frame.@Nullable Generate sent;
+        private Frame.TokenContext context = new Frame.TokenContext(Provenance.NONE, SamplingState.START);
         private @Nullable String receipt;
-        private int told;
+        private int index;
+        private boolean isOlder;
         private boolean askingWhy;
+        private boolean closed;
 
-        /** @param refused told if this one does not answer at all */
-        Telling(FrameStream stream, Other other, Consumer<PeerRefusedException> refused) {
-            this.stream = stream;
-            this.other = other;
-            this.refused = refused;
+        Telling(Effect.Start<Frame> wish) {
+            attempt = wish.attempt();
+            coordinator = wish.coordinator();
+            connect(coordinator)
+                    .compose(peer -> learnSampling(peer)
+                            .compose(asked -> peer.open(StreamKind.GENERATE)
+                                    .onSuccess(opened -> ask(opened, asked, wish.progress()))))
+                    .onFailure(failure -> broken(
+                            failure instanceof PeerRefusedException refusal ? refusal.code() : ErrorCode.LOST,
+                            String.valueOf(failure.getMessage())));
         }
 
-        void ask() {
-            stream.onFrame(this::hear);
-            stream.onClose(
-                    () -> gone(ErrorCode.LOST, stream.peer() + " went away before the answer was whole. Ask again."));
-            if (wantsReceipt && !stream.peer().has(Feature.AUDIT)) {
-                gone(ErrorCode.UNSUPPORTED, stream.peer() + " is too old to give receipts. Update Shoal there.");
+        private void ask(FrameStream opened, Frame.Generate asked, Progress progress) {
+            stream = opened;
+            PeerConnection peer = opened.peer();
+            isOlder = !peer.has(Feature.TAKEOVER);
+            if (closed) {
+                opened.reset();
+                return;
+            }
+            opened.onFrame(this::hear)
+                    .onClose(() -> broken(ErrorCode.LOST, peer + " went away before the answer was whole. Ask again."));
+            if (wantsReceipt && !peer.has(Feature.AUDIT)) {
+                hear(new Frame.Refused(
+                        ErrorCode.UNSUPPORTED, peer + " is too old to give receipts. Update Shoal there."));
                 return;
             }
             if (wantsReceipt) {
-                stream.send(new Frame.WantReceipt());
+                opened.send(new Frame.WantReceipt());
             }
-            stream.send(request).onSuccess(_ -> stream.end());
+            // An older coordinator has told no sampler's state with its tokens, so these are generated again.
+            if (!isOlder
+                    && (progress.tokens().isEmpty()
+                            || !progress.provenance().order().isEmpty())) {
+                index = progress.tokens().size();
+                opened.send(new Frame.Resume(progress));
+            }
+            opened.send(asked).onSuccess(_ -> opened.end());
+            sent = asked;
         }
 
         /** A coordinator of an earlier version refuses the question, and is not asked again. */
         void askWhy() {
-            if (askingWhy || begun == null) {
+            if (askingWhy || started == null || stream == null || closed) {
                 return;
             }
             askingWhy = true;
@@ -279,108 +380,59 @@ final class Asking {
                         if (answer instanceof Frame.Waiting(String reason) && !reason.equals(waitingReason)) {
                             waitingReason = reason;
                             if (!reason.isEmpty()) {
-                                LoggerFactory.getLogger(Asking.class).warn("{}", reason);
+                                LOG.warn("{}", reason);
                             }
                         }
                     });
         }
 
         private void hear(Frame frame) {
-            if (this != telling && this != trying) {
+            if (closed) {
                 return;
             }
             switch (frame) {
-                case Frame.GenerationStarted start -> begun = start;
-                case Frame.GeneratedToken piece -> {
-                    if (told < pieces.size()) {
-                        again(piece);
-                    } else if (this == telling) {
-                        told++;
-                        pieces.add(piece);
-                        text.append(piece.text());
-                        heardNanos = System.nanoTime();
-                        if (started == null) {
-                            started = begun;
-                        }
-                        tell(piece.token(), piece.text());
-                    }
+                case Frame.GenerationStarted start -> {
+                    started = started == null ? start : started;
+                    request = sent;
+                    refused = null;
                 }
+                case Frame.TokenContext next -> context = next;
+                case Frame.GeneratedToken piece ->
+                    feed(new Input.Token<>(
+                            attempt,
+                            index++,
+                            new ChosenToken(piece.token(), piece.logProbability(), piece.top(), context.state()),
+                            context.provenance(),
+                            piece));
                 case Frame.Receipt(String json) -> receipt = json;
-                case Frame.GenerationDone done -> done(done);
-                case Frame.Refused(ErrorCode code, String message) -> {
-                    if (this == telling && pieces.isEmpty()) {
-                        telling = null;
-                        refused.accept(new PeerRefusedException(code, message));
-                    } else {
-                        gone(code, message);
-                    }
-                }
-                default -> gone(ErrorCode.MALFORMED, stream.peer() + " answered with " + frame.type() + ".");
+                case Frame.GenerationDone _ -> feed(new Input.Ended<>(attempt, index, frame));
+                // An older coordinator that steps down says LOST.
+                case Frame.Refused(ErrorCode code, String message)
+                when refused != null || code == ErrorCode.NOT_READY || code == ErrorCode.LOST && isOlder ->
+                    broken(code, message);
+                case Frame.Refused _ -> feed(new Input.Ended<>(attempt, -1, frame));
+                default -> broken(ErrorCode.MALFORMED, "the coordinator answered with " + frame.type() + ".");
             }
         }
 
-        private void tell(@Nullable Integer token, String text) {
-            try {
-                heard.hear(token, text);
-            } catch (RuntimeException unheard) {
-                whole.tryFail(unheard);
-                stream.reset();
-            }
-        }
-
-        /** What was heard already; with the last of it this one goes on. */
-        private void again(Frame.GeneratedToken piece) {
-            if (piece.token() != pieces.get(told).token()) {
-                others.remove(other); // another model's, or other kernels'
-                gone(ErrorCode.LOST, stream.peer() + " says something else.");
+        private void broken(ErrorCode code, String message) {
+            Consumer<PeerRefusedException> first = refused;
+            if (closed) {
                 return;
             }
-            told++;
-            if (told == pieces.size()) {
-                Telling before = telling;
-                telling = this;
-                trying = null;
-                heardNanos = System.nanoTime();
-                if (before != null) {
-                    before.stream.reset();
-                }
+            if (first == null || code == ErrorCode.LOST && model != null) {
+                refused = null;
+                feed(new Input.Broken<>(attempt, message));
+            } else {
+                stop();
+                first.accept(new PeerRefusedException(code, message));
             }
         }
 
-        private void done(Frame.GenerationDone done) {
-            if (this != telling) {
-                gone(ErrorCode.LOST, stream.peer() + " says less.");
-                return;
-            }
-            text.append(done.text());
-            tell(null, done.text());
-            Frame.GenerationStarted start = started == null ? begun : started;
-            whole.tryComplete(new GenerateClient.Answer(
-                    start == null ? List.of() : start.promptTokens(),
-                    start == null ? List.of() : start.stages(),
-                    pieces.stream().map(Frame.GeneratedToken::token).toList(),
-                    List.copyOf(pieces),
-                    text.toString(),
-                    done.stopped(),
-                    done.firstTokenMicros(),
-                    done.totalMicros(),
-                    receipt,
-                    done.exact()));
-        }
-
-        private void gone(ErrorCode code, String message) {
-            if (this == trying) {
-                trying = null;
+        void close() {
+            closed = true;
+            if (stream != null) {
                 stream.reset();
-            } else if (this == telling) {
-                telling = null;
-                others.remove(other); // if it comes back, it knows nothing of this answer
-                lost = new PeerRefusedException(code, message);
-                if (pieces.isEmpty()) {
-                    whole.tryFail(lost);
-                } else {
-                    look();
-                }
             }
         }
     }

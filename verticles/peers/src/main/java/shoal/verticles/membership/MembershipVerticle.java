@@ -34,7 +34,7 @@ import shoal.verticles.peer.Peers;
 
 /**
  * Keeps one role's connections in step with the roster. Members exchange rosters when they connect and after each change, so a removal
- * spreads without the owner; each node also calls on the owner and the standby at intervals. One event loop.
+ * spreads without the owner; each node also calls on the owner and its first successors at intervals. One event loop.
  */
 public final class MembershipVerticle extends VerticleBase {
     /** What a member tells the owner when it goes. */
@@ -45,6 +45,7 @@ public final class MembershipVerticle extends VerticleBase {
 
     private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
     private static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
+    private static final int CALLED_SUCCESSORS = 3;
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     /** A removed member has so long to hear the news before its connections are closed. */
@@ -135,10 +136,11 @@ public final class MembershipVerticle extends VerticleBase {
         if (peers.nodeId().equals(book.machine()) && !book.isOwner()) {
             call(book.owner());
             book.roster()
-                    .standby()
+                    .successors()
+                    .limit(CALLED_SUCCESSORS)
                     .map(Member::id)
                     .filter(id -> !id.equals(book.machine()))
-                    .ifPresent(this::call);
+                    .forEach(this::call);
         }
     }
 
@@ -197,7 +199,7 @@ public final class MembershipVerticle extends VerticleBase {
         switch (question) {
             case Frame.Redeem wish
             when isOwnersKey() -> {
-                return new SwarmOwner(book).admit(wish, peer.id());
+                return new SwarmOwner(book).admit(wish, peer.id(), !peer.has(Feature.TAKEOVER));
             }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {

@@ -73,17 +73,26 @@ public final class SwarmOwner {
     public void amend(UnaryOperator<Charter> change) throws IOException {
         synchronized (book) {
             Charter changed = change.apply(book.roster().charter());
-            if (!changed.equals(book.roster().charter())) {
-                book.decide(book.roster().with(changed), book.ledger());
+            Roster next = book.roster().with(changed);
+            // A roster of an earlier version lets only one member take over.
+            if (!changed.equals(book.roster().charter())
+                    || !next.members().equals(book.roster().members())) {
+                book.decide(next, book.ledger());
             }
         }
     }
 
     /** @throws NotAdmittedException with cause and remedy */
-    Frame.Admitted admit(Frame.Redeem wish, NodeId machine) throws IOException {
+    Frame.Admitted admit(Frame.Redeem wish, NodeId machine, boolean needsWholeModel) throws IOException {
         synchronized (book) {
             Ledger.Redeemed redeemed = book.ledger()
-                    .redeem(wish, machine, book.roster(), book.clock().instant().getEpochSecond(), RANDOM.nextLong());
+                    .redeem(
+                            wish,
+                            machine,
+                            needsWholeModel,
+                            book.roster(),
+                            book.clock().instant().getEpochSecond(),
+                            RANDOM.nextLong());
             book.decide(redeemed.roster(), redeemed.ledger());
             return new Frame.Admitted(
                     redeemed.membership().sign(book.ownerKey()).toBytes(), book.news());

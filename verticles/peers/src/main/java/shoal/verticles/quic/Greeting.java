@@ -287,6 +287,7 @@ final class Greeting {
         features.add(Feature.PREFIXES.text());
         features.add(Feature.EXPERTS.text());
         features.add(Feature.TRACES.text());
+        features.add(Feature.TAKEOVER.text());
         if (settings.role() == Role.COORDINATOR) {
             features.add(Feature.PRESETS.text());
         }

@@ -20,7 +20,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.audit.AuditDraw;
 import shoal.codec.audit.AuditMessage;
-import shoal.codec.audit.Checkpoints;
 import shoal.codec.audit.Claim;
 import shoal.codec.audit.Evidence;
 import shoal.codec.audit.Receipt;
@@ -31,9 +30,12 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.ReplayLog;
-import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.CheckOutcome;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -54,7 +56,7 @@ final class Audits {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final Generations generations;
+    private final CoordinatorDriver driver;
     private final Members members;
     private final Listener listener;
     private final AuditCalls calls;
@@ -63,7 +65,7 @@ final class Audits {
     private final SecureRandom random = new SecureRandom();
     private final AuditDraw draw;
     private final ReplayLog inputs;
-    private final Map<Long, AuditedAnswer> answers = new HashMap<>();
+    private final Map<Long, Session> sessions = new HashMap<>();
     private final Map<LayerRange, NodeId> lastAuditors = new HashMap<>();
     private final Map<NodeId, Integer> doubts = new HashMap<>();
     private final Set<NodeId> resting = new HashSet<>();
@@ -82,6 +84,19 @@ final class Audits {
     private long positions;
     private long redos;
 
+    /** The checks of one session. A stop text makes a new checkpoint while the one before may still run, and audits must not overlap. */
+    private static final class Session {
+        @Nullable PipelineCheck check;
+
+        Future<?> checking = Future.succeededFuture();
+
+        void close() {
+            if (check != null) {
+                check.close();
+            }
+        }
+    }
+
     interface Listener extends Liars.Listener {
         /** Nothing is proven against the node, but a spare had better take its place. */
         void doubted(NodeId node, String why);
@@ -92,33 +107,36 @@ final class Audits {
             Peers endpoint,
             CommandBus bus,
             Profile profile,
-            Generations generations,
+            CoordinatorDriver driver,
             Members members,
             Listener listener) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
-        this.generations = generations;
+        this.driver = driver;
         this.members = members;
         this.listener = listener;
         calls = new AuditCalls(endpoint);
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();
-        trust = new GroupTrust(isOn(), System::nanoTime, generations::reviewHelpers, generations::dropKept);
+        trust = new GroupTrust(
+                isOn(),
+                System::nanoTime,
+                () -> driver.feed(new EngineInput.HelpersChanged()),
+                () -> driver.feed(new EngineInput.DropCache()));
         liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
             @Override
             public void barred(NodeId node, String why) {
                 // The pipeline stops first, so that nothing is redone on the liar.
-                generations.suspend(node, "node " + node.toShortHex() + " is barred");
+                listener.barred(node, why);
                 String lied = "node " + node.toShortHex() + " lied";
                 if (trust.wasHelper(node)) {
                     dissolve(List.of(node), lied);
                 } else {
-                    List.copyOf(answers.values()).forEach(answer -> answer.spoil(node, lied));
+                    driver.feed(new EngineInput.Invalidate(node, lied));
                 }
-                listener.barred(node, why);
             }
 
             @Override
@@ -152,54 +170,48 @@ final class Audits {
 
     // ------------------------------------------------------------------------------------------ answers
 
-    /** Runs the request if audits are on or it wants a receipt, and says whether it does. */
-    boolean begin(Model model, Scheduler.Request request, Generations.Listener hears) {
-        Generations.Audience audience = hears.audience();
-        if (audience == Generations.Audience.NONE || !isOn() && !audience.wantsReceipt()) {
-            return false;
-        }
-        int interval = profile.audit().tokens();
-        boolean holds = profile.audit().hold() || !audience.streams();
-        int left = request.maxTokens() - (request.tokens().size() - request.promptSize());
-        var answer = new AuditedAnswer(
-                this,
-                generations,
-                model,
-                request,
-                hears,
-                new Checkpoints(new Checkpoints.Settings(interval, holds ? 0 : 2 * interval, left)));
-        answers.put(request.session(), answer);
-        answer.begin();
-        return true;
-    }
-
-    void cancel(long session) {
-        AuditedAnswer answer = answers.get(session);
-        if (answer != null) {
-            answer.fail(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
-        }
-    }
-
-    void ended(Model model, long session) {
-        answers.remove(session);
-        if (transcribes && !isOn() && answers.isEmpty()) {
-            transcribes = false;
-            Served served = generations.served(model);
-            if (served != null) {
-                transcribed = transcribed.transform(
-                        _ -> tell(served.pipeline(), new AuditMessage.StopTranscribing(served.number())));
-            }
-        }
-    }
-
-    /** Completes when the stages keep transcripts, and no group is being dissolved. Without audits they do so only while an answer wants a receipt. */
-    Future<?> transcribing(Served served) {
+    /** Without audits, the stages keep transcripts only while an answer wants a receipt. */
+    void begin(EngineEffect.BeginAudit wish) {
+        sessions.put(wish.session(), new Session());
+        redos += wish.redo() ? 1 : 0;
         if (!transcribes) {
             transcribes = true;
             // Each question has a stream of its own, so this one waits for a stop that is under way.
-            transcribed = transcribed.transform(_ -> joined(served.number(), served.pipeline()));
+            transcribed = transcribed.transform(_ -> joined(wish.engine(), wish.pipeline()));
         }
-        return dissolved.transform(_ -> transcribed);
+        dissolved.transform(_ -> transcribed).onComplete(_ -> driver.feed(new EngineInput.AuditBegun(wish.session())));
+    }
+
+    void check(EngineEffect.Check wish) {
+        Session session = Objects.requireNonNull(sessions.get(wish.session()));
+        session.checking = session.checking
+                .transform(_ -> {
+                    if (sessions.get(wish.session()) != session) {
+                        return Future.<CheckOutcome>failedFuture("it is not needed any more");
+                    }
+                    if (session.check == null || session.check.pipeline() != wish.pipeline()) {
+                        session.close();
+                        session.check = new PipelineCheck(this, driver.knownModel(), wish);
+                    }
+                    return session.check.check(wish);
+                })
+                .otherwise(failure -> new CheckOutcome.Unclear(String.valueOf(failure.getMessage()), List.of()))
+                .onSuccess(outcome -> {
+                    checkpoints += outcome instanceof CheckOutcome.Passed ? 1 : 0;
+                    driver.feed(new EngineInput.Checked(wish, outcome));
+                });
+    }
+
+    void end(long session) {
+        Objects.requireNonNull(sessions.remove(session)).close();
+        if (transcribes && !isOn() && sessions.isEmpty()) {
+            transcribes = false;
+            Engine engine = driver.engine();
+            if (engine != null && engine.pipeline() instanceof Pipeline pipeline) {
+                transcribed =
+                        transcribed.transform(_ -> tell(pipeline, new AuditMessage.StopTranscribing(engine.number())));
+            }
+        }
     }
 
     /** The stages of a pipeline have taken their tasks. It never fails: a node that has not heard shows at the next checkpoint. */
@@ -278,7 +290,7 @@ final class Audits {
     // ----------------------------------------------------------------------------------------- findings
 
     Future<?> convict(Evidence evidence, Hash256 right) {
-        generations.purgePrefixes(); // The node may have lied before audits were on.
+        driver.feed(new EngineInput.PurgePrefixes()); // The node may have lied before audits were on.
         return liars.convict(evidence, right);
     }
 
@@ -298,7 +310,7 @@ final class Audits {
                 members.stream().map(NodeId::toShortHex).collect(Collectors.joining(", ")),
                 GroupTrust.EXCLUSION.toHours());
         dissolutions++;
-        generations.purgePrefixes();
+        driver.feed(new EngineInput.PurgePrefixes());
         dissolve(members, why);
     }
 
@@ -308,9 +320,9 @@ final class Audits {
         Groups all = Objects.requireNonNull(groups);
         Promise<Void> done = Promise.promise();
         dissolved = done.future();
-        List.copyOf(answers.values()).forEach(answer -> answer.spoil(why));
+        driver.feed(new EngineInput.Invalidate(null, why));
         all.refresh().onComplete(_ -> {
-            generations.dropKept();
+            driver.feed(new EngineInput.DropCache());
             done.complete();
             all.review();
         });
@@ -341,16 +353,8 @@ final class Audits {
         confirmed++;
     }
 
-    void passed() {
-        checkpoints++;
-    }
-
     void recomputed(int count) {
         positions += count;
-    }
-
-    void redone() {
-        redos++;
     }
 
     Local.AuditState state() {
@@ -385,6 +389,6 @@ final class Audits {
     }
 
     IntFunction<ActivationType> activations(Model model) {
-        return generations.activations(model);
+        return layer -> Model.encoding(profile.coordinator().activationType(), model.layout(), layer);
     }
 }

@@ -2,56 +2,57 @@ package shoal.verticles.coordinator;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
-import java.util.ArrayList;
-import java.util.HashSet;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.CommandException;
-import shoal.codec.pipeline.Journal;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.Provenance;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.trace.Tracer;
 
 /**
- * Fetches the model's vocabulary file, finds nodes, gives each its shards, keeps a pipeline of them standing, and takes requests while
- * one does; or stands by while another coordinator does all that. The prompt's text stays here; stages see token ids and activations.
+ * Finds its model, and then runs a {@link Coordinator} for it: as the leader, which keeps a pipeline standing and takes requests, or as a
+ * standby. The prompt's text stays here; stages see token ids and activations.
  */
 public final class CoordinatorVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CoordinatorVerticle.class);
-    private static final long RETRY_MILLIS = 1000;
+
+    /** The wall clock runs ahead of the monotonic one by so much only if the machine has slept. */
+    private static final long SLEEP_MILLIS = 4000;
 
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
-    private final Journal journal = new Journal();
-    private final Set<NodeId> outdated = new HashSet<>();
-
     private Tracer tracer = Tracer.OFF;
-    private UpkeepDriver upkeep;
-    private SwarmStatus status;
-    private Requests requests;
-    private JournalDesk desk;
+    private long rosterBytes;
+    private CoordinatorDriver driver;
+    private ModelFinder finder;
     private ProjectorFinder projectors;
-    /** Null until the model is known. */
-    private @Nullable Follower follower;
-
-    /** Whether another coordinator's answers still have to be resumed. */
-    private boolean inherits;
+    private UpkeepDriver upkeep;
+    private EngineDriver engine;
+    private JournalStreams journal;
+    private @Nullable Future<Model> search;
+    private @Nullable DraftModel draft;
+    private String waitingReason = "";
+    private int toldContext = Integer.MAX_VALUE;
+    private long clockOffsetMillis = clockOffsetMillis();
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
     public CoordinatorVerticle(Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
@@ -67,237 +68,158 @@ public final class CoordinatorVerticle extends VerticleBase {
         return this;
     }
 
+    /** Call it before the verticle is deployed. @param modelBytes as a member's roster has them; 0 for any other coordinator */
+    public CoordinatorVerticle inSwarmOf(long modelBytes) {
+        rosterBytes = modelBytes;
+        return this;
+    }
+
     @Override
     public Future<?> start() {
         var commands = new Commands(bus, endpoint.nodeId());
-        upkeep = new UpkeepDriver(vertx, endpoint, bus, profile, preset, commands);
-        upkeep.generations().traceWith(tracer);
-        status = new SwarmStatus(
+        driver = new CoordinatorDriver(vertx);
+        finder = new ModelFinder(vertx, endpoint, bus, profile, preset, rosterBytes);
+        projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
+        upkeep = new UpkeepDriver(endpoint, bus, profile, commands, finder, driver);
+        journal = new JournalStreams(endpoint, bus, profile, preset, driver);
+        var stages = new StageStreams(endpoint, commands, driver);
+        var gatekeeping = new Gatekeeping(vertx, profile, driver, stages);
+        Audits audits = upkeep.audits();
+        engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), gatekeeping, tracer);
+
+        var pictures = new Pictures(vertx, endpoint, profile, projectors, driver::ready);
+        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
+        new Requests(vertx, profile, bus, driver, engine, audits, pictures, preset, () -> waitingReason).start();
+        new RawRequests(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
+        gatekeeping.answer(bus);
+        var status = new SwarmStatus(
                 bus,
                 commands,
                 profile,
                 endpoint.nodeId(),
                 upkeep.members(),
                 upkeep.watch(),
-                upkeep::pipeline,
+                driver::ready,
                 this::groups);
-        desk = new JournalDesk(vertx, journal, id -> requests.giveUp(id));
-        projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
-        var pictures = new Pictures(vertx, endpoint, profile, projectors, upkeep::pipeline);
-        requests = new Requests(
-                vertx, endpoint, bus, upkeep.generations(), this::serving, journal, desk, pictures, preset);
-        requests.start();
-        new EmbeddingRequests(vertx, upkeep.generations(), this::serving).start(bus);
-        bus.answerLocally(
-                Addresses.SWARM_STATE,
-                wish -> wish.machines()
-                        ? status.machines().map(this::swarmState)
-                        : Future.succeededFuture(swarmState(List.of())));
-        bus.answerLocally(
-                Addresses.WORK,
-                _ -> Future.succeededFuture(new Local.Work(
-                        upkeep.generations().work(), upkeep.audits().state(), duty(), status.nodeCounts(), groups())));
-        upkeep.generations().answerForGatekeeper(bus, () -> serving().model());
+        new Reports(profile, driver, status, audits, gatekeeping.paging(), projectors, this::groups).answer(bus);
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
-        bus.answerLocally(Addresses.PROOF, wish -> {
-            Requests.Serving serving = serving();
-            return new Proving(upkeep.generations(), upkeep.groups(), commands, profile)
-                    .prove(serving.model(), serving.pipeline(), wish);
-        });
-        endpoint.onStream(StreamKind.JOURNAL, this::serveJournal);
-        upkeep.generations().listen(new Generations.Course() {
-            @Override
-            public void placed(Pipeline now, String order) {
-                CoordinatorVerticle.this.placed(now, order);
-            }
-
-            @Override
-            public void outranked(int by) {
-                if (follower != null) {
-                    follower.outranked(by);
-                }
-            }
-        });
+        bus.answerLocally(
+                Addresses.PROOF,
+                wish -> new Proving(engine, upkeep.groups(), commands, profile)
+                        .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
         upkeep.start();
-        know();
+        findModel();
         return Future.succeededFuture();
     }
 
     @Override
     public Future<?> stop() {
+        driver.stop();
         upkeep.stop();
-        if (follower != null) {
-            follower.stop();
+        journal.stop();
+        if (draft != null) {
+            draft.close();
         }
         return Future.succeededFuture();
     }
 
-    // ------------------------------------------------------------------------------------------ failover
-
-    /** Finds the model first, since coordinators know their peers by its root hash. */
-    private void know() {
-        upkeep.findModel()
-                .compose(model -> projectors.look(model).map(model))
-                .onSuccess(model -> {
-                    var begun = new Follower(
-                            vertx,
-                            endpoint,
-                            bus,
-                            profile,
-                            journal,
-                            model.manifest().modelRoot(),
-                            new Follower.Decided() {
-                                @Override
-                                public void work(int term) {
-                                    CoordinatorVerticle.this.work(term);
-                                }
-
-                                @Override
-                                public void rest(String why) {
-                                    CoordinatorVerticle.this.rest(why);
-                                }
-                            });
-                    follower = begun;
-                    upkeep.troubled(null);
-                    begun.begin();
-                })
+    /** Coordinators know their peers by the model's root hash, so nothing begins before. */
+    private void findModel() {
+        // A draft model that does not fit is tried again without fetching the model again.
+        Future<Model> found = search == null || search.failed() ? finder.find() : search;
+        search = found;
+        found.compose(model ->
+                        openDraft(model).compose(_ -> projectors.look(model)).map(model))
+                .onSuccess(model -> context.runOnContext(_ -> begin(model)))
                 .onFailure(failure -> {
-                    upkeep.troubled(String.valueOf(failure.getMessage()));
-                    vertx.setTimer(RETRY_MILLIS, _ -> know());
+                    String reason = String.valueOf(failure.getMessage());
+                    if (driver.troubled(reason)) {
+                        LOG.warn(
+                                "not ready: {}{} Trying again every {} ms.",
+                                reason,
+                                reason.endsWith(".") ? "" : ".",
+                                Upkeep.RETRY.toMillis());
+                    }
+                    vertx.setTimer(Upkeep.RETRY.toMillis(), _ -> findModel());
                 });
     }
 
-    private void work(int term) {
-        Frame.JournalPlaced before = journal.placed();
-        inherits = before != null; // else requests are taken as soon as the swarm is said to be ready
-        if (before != null) {
-            upkeep.generations().succeed(before.order());
-        }
-        upkeep.generations().work(term);
-        upkeep.work(before);
+    private Future<?> openDraft(Model model) {
+        String named = profile.coordinator().draft();
+        return named == null || draft != null || model.embedder() != null
+                ? Future.succeededFuture()
+                : vertx.executeBlocking(() -> DraftModel.open(Path.of(named), profile.compute(), model.tokenizer()))
+                        .onSuccess(opened -> draft = opened);
     }
 
-    private void rest(String why) {
-        LOG.warn("{}; this one stands by", why);
-        inherits = false;
-        upkeep.rest(why + "; go on there with GET /v1/shoal/streams/ID");
-        desk.close();
-    }
-
-    /** A pipeline is in place, so the previous coordinator's answers are resumed or dropped. */
-    private void placed(Pipeline now, String order) {
-        if (upkeep.accepting() == null) {
-            return; // the next ones will be told
-        }
-        Frame.JournalPlaced before = journal.placed();
-        boolean same = before != null && before.order().equals(order);
-        if (inherits) {
-            journal.inherit();
-        }
-        List<Journal.Answer> going = inherits ? journal.answers() : List.of();
-        var heirs = new ArrayList<Journal.Answer>();
-        for (Journal.Answer answer : going) {
-            if (answer.mayGoOn(same)) {
-                heirs.add(answer);
-            } else {
-                LOG.warn(
-                        "answer {} is not resumed: its tokens might differ",
-                        answer.begun().id());
-                journal.forget(answer.begun().id());
-            }
-        }
-        if (!same || !Objects.requireNonNull(before).stages().equals(now.entries())) {
-            desk.write(new Frame.JournalPlaced(order, now.entries()));
-        }
-        if (inherits) {
-            inherits = false;
-            heirs.forEach(answer -> requests.goOn(answer, serving()));
-            if (!heirs.isEmpty()) {
-                LOG.info("{} answers are resumed", heirs.size());
-            }
-        }
-    }
-
-    private void serveJournal(FrameStream stream) {
-        Profile.Cluster cluster = profile.cluster();
-        stream.onFrame(frame -> {
-            switch (frame) {
-                case Frame.FollowJournal follow -> {
-                    Model known = upkeep.model();
-                    Follower here = follower;
-                    if (!stream.peer().isCoordinatorOf(cluster.name())) {
-                        stream.refuse(ErrorCode.NOT_ALLOWED, "a journal is for coordinators of this cluster alone.");
-                    } else if (known != null && !known.manifest().modelRoot().equals(follow.model())) {
-                        stream.refuse(ErrorCode.NOT_FOUND, "this coordinator's model is another one.");
-                    } else if (here == null || !here.isWorking()) {
-                        stream.refuse(ErrorCode.NOT_READY, "this coordinator stands by itself.");
-                    } else if (!profile.coordinator().trusts(stream.peer().id())) {
-                        desk.keepOut(stream, here.term());
-                    } else {
-                        if (preset.changesAnswers()
-                                && !stream.peer().has(Feature.PRESETS)
-                                && outdated.add(stream.peer().id())) {
-                            LOG.warn(
-                                    "the standby runs an older Shoal, which would answer without this model's system prompt, parameters and chat template. Update Shoal there.");
-                        }
-                        desk.follow(stream, here.term());
-                    }
-                }
-                case Frame.JournalHeard(long frames) -> desk.heard(stream, frames);
-                case Frame.Refused _ -> stream.reset();
-                default ->
-                    stream.refuse(ErrorCode.UNSUPPORTED, "a coordinator's journal is followed, not " + frame.type());
+    private void begin(Model model) {
+        var world = new ModelSurroundings(
+                model, profile, endpoint, upkeep.members(), upkeep.audits().trust());
+        engine.draftWith(draft);
+        driver.begin(model, new Coordinator(world.settings(draft != null), world), this::carryOut, this::failed);
+        upkeep.found(model);
+        driver.feed(new Succession.Input.Begin(!profile.coordinator().standby()));
+        vertx.setPeriodic(1000, _ -> {
+            long before = clockOffsetMillis;
+            clockOffsetMillis = clockOffsetMillis();
+            if (clockOffsetMillis - before > SLEEP_MILLIS) {
+                driver.feed(new Succession.Input.Woke());
             }
         });
     }
 
-    // ------------------------------------------------------------------------------------------ what there is
+    private static long clockOffsetMillis() {
+        return System.currentTimeMillis() - System.nanoTime() / 1_000_000;
+    }
 
-    /** What requests may use. @throws CommandException if the swarm is not ready, with the reason */
-    private Requests.Serving serving() {
-        Model known = upkeep.model();
-        Pipeline through = upkeep.accepting();
-        if (known == null || through == null) {
-            throw new CommandException(notReady());
+    private void carryOut(CoordinatorEffect effect) {
+        switch (effect) {
+            case EngineEffect.Replicate(NodeId follower, Frame frame) -> journal.replicate(follower, frame);
+            case EngineEffect.DropFollower(NodeId follower) -> journal.drop(follower);
+            case EngineEffect.Slow(NodeId node) -> upkeep.slow(node);
+            case EngineEffect other -> engine.carryOut(other);
+            case CoordinatorEffect.Placement(UpkeepEffect wish) -> upkeep.carryOut(wish);
+            case CoordinatorEffect.Look() -> journal.look();
+            case CoordinatorEffect.Follow(NodeId leader) -> journal.follow(leader);
+            case CoordinatorEffect.Acknowledge(NodeId leader) -> journal.acknowledge(leader);
+            case CoordinatorEffect.Unfollow(NodeId other) -> journal.unfollow(other);
+            case CoordinatorEffect.SteppedDown() -> journal.steppedDown();
+            case CoordinatorEffect.Leads(int term, Provenance inherited) -> {
+                LOG.info("works under term {}", term);
+                if (inherited != null) {
+                    upkeep.audits().trust().succeed(!inherited.exact());
+                }
+            }
+            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> {
+                tellContext();
+                upkeep.announce(use);
+            }
         }
-        return new Requests.Serving(known, through);
     }
 
-    private Local.Duty duty() {
-        Follower here = follower;
-        if (here != null && here.hasLeader()) {
-            return Local.Duty.STANDBY;
+    private void tellContext() {
+        Model model = driver.knownModel();
+        int context = driver.contextLength(profile);
+        if (context
+                < Math.min(toldContext, model.contextLength(profile.compute().contextLength()))) {
+            LOG.info(
+                    "the nodes hold a context of {} tokens of the model's {}; more nodes, or their compute.memoryBytes and compute.contextLength, raise it",
+                    context,
+                    model.config().contextLength());
         }
-        return upkeep.accepting() != null && !inherits ? Local.Duty.SERVING : Local.Duty.NOT_READY;
+        toldContext = context;
     }
 
-    private String notReady() {
-        Follower here = follower;
-        return here == null || here.isWorking()
-                ? upkeep.notReady()
-                : "the swarm is not ready here: this coordinator stands by for " + here.standsByFor() + ".";
-    }
-
-    private Local.SwarmState swarmState(List<Local.NodeState> machines) {
-        Model known = upkeep.model();
-        boolean ready = upkeep.pipeline() != null && !inherits;
-        return new Local.SwarmState(
-                known == null ? null : known.name(),
-                known == null
-                        ? null
-                        : known.facts(upkeep.generations().contextLength(known), projectors.found() != null),
-                ready,
-                upkeep.accepting() != null && !inherits,
-                ready ? "" : notReady(),
-                upkeep.generations().running(),
-                machines,
-                upkeep.waitsForNodes(),
-                upkeep.audits().state(),
-                groups());
+    private void failed(CoordinatorEffect effect, Throwable fault) {
+        if (effect instanceof EngineEffect ofEngine) {
+            engine.failed(ofEngine, fault);
+        } else if (effect instanceof CoordinatorEffect.Placement(UpkeepEffect wish)) {
+            upkeep.failed(wish, fault);
+        }
     }
 
     private List<Local.GroupState> groups() {
-        Pipeline through = upkeep.pipeline();
+        Pipeline through = driver.ready();
         return through == null ? List.of() : GroupStates.of(upkeep.groups().formed(), through);
     }
 }

@@ -79,7 +79,7 @@ final class DraftModel implements AutoCloseable {
     }
 
     /** Every request is answered, on the draft model's thread. A failure costs only its guesses. */
-    void guess(Scheduler.Effect.Guess wish, Consumer<Scheduler.Input> answer) {
+    void guess(Scheduler.Effect.Guess wish, Consumer<Scheduler.Input.Guessed> answer) {
         if (thread.isShutdown()) {
             return;
         }

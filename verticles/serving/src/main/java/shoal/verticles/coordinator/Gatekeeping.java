@@ -34,7 +34,9 @@ import shoal.codec.expert.GatekeeperTraining;
 import shoal.codec.expert.KeywordRule;
 import shoal.codec.expert.PromptWords;
 import shoal.codec.expert.RequestUsage;
-import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -57,16 +59,22 @@ final class Gatekeeping {
 
     private record Reading(PromptWords words, List<Gatekeeper.Choice> choices, List<ExpertId> experts) {}
 
+    private record Running(long session, Future<Reading> reading) {}
+
+    private final CoordinatorDriver driver;
+    private final PagingStages paging;
     private final WorkerExecutor worker;
     private final Gatekeeper gatekeeper;
     private final Path folder;
     private final ArrayDeque<RequestUsage> requests = new ArrayDeque<>();
-    private final Map<Long, Future<Reading>> running = new HashMap<>();
+    private final Map<Long, Running> running = new HashMap<>();
 
     /** Null until the gatekeeper is first used. */
     private @Nullable Path file;
 
-    Gatekeeping(Vertx vertx, Profile profile) {
+    Gatekeeping(Vertx vertx, Profile profile, CoordinatorDriver driver, StageStreams stages) {
+        this.driver = driver;
+        paging = new PagingStages(driver, stages);
         worker = vertx.createSharedWorkerExecutor("gatekeeper", 1);
         gatekeeper = new Gatekeeper(profile.gatekeeper().rules().stream()
                 .map(rule -> KeywordRule.of(
@@ -75,28 +83,38 @@ final class Gatekeeping {
         folder = profile.store().directoryPath().resolve("gatekeeper");
     }
 
-    /** @param served gives the model's scheduler, or throws why the swarm is not ready */
-    void answer(CommandBus bus, Supplier<Served> served) {
-        bus.answerLocally(Addresses.ANNOUNCE_PROMPT, wish -> announce(served.get(), wish.text()));
+    void answer(CommandBus bus) {
+        bus.answerLocally(Addresses.ANNOUNCE_PROMPT, wish -> {
+            driver.serving();
+            return announce(wish.text());
+        });
         bus.answerLocally(Addresses.GATEKEEPER, wish -> {
-            Served now = served.get();
+            Model model = driver.serving();
             Integer clusters = wish.trainClusters();
-            if (now.paging().isEmpty()) {
+            if (paging.isEmpty()) {
                 throw new CommandException(
-                        "no stage of " + now.model().name() + " pages experts, so a gatekeeper has nothing to do."
+                        "no stage of " + model.name() + " pages experts, so a gatekeeper has nothing to do."
                                 + " It needs a mixture, and nodes with compute.expertBytes.");
             }
-            return onWorker(now, () -> new Local.GatekeeperTold(clusters == null ? describe() : train(clusters)));
+            return onWorker(() -> new Local.GatekeeperTold(clusters == null ? describe() : train(clusters)));
         });
     }
 
-    private Future<Local.GatekeeperTold> announce(Served served, String text) {
-        Future<Reading> reading = served.paging().isEmpty()
+    PagingStages paging() {
+        return paging;
+    }
+
+    void hear(Frame.ExpertReport report) {
+        paging.hear(report);
+    }
+
+    private Future<Local.GatekeeperTold> announce(String text) {
+        Future<Reading> reading = paging.isEmpty()
                 ? Future.succeededFuture(new Reading(new PromptWords(""), List.of(), List.of()))
-                : read(served, () -> text);
+                : read(() -> text);
         return reading.map(read -> {
             var told = new LinkedHashMap<String, Object>();
-            told.put("paging", !served.paging().isEmpty());
+            told.put("paging", !paging.isEmpty());
             told.put(
                     "clusters",
                     read.choices().stream().map(Gatekeeping::describe).toList());
@@ -105,21 +123,23 @@ final class Gatekeeping {
         });
     }
 
-    private Future<Reading> read(Served served, Supplier<String> text) {
-        return onWorker(served, () -> {
+    private Future<Reading> read(Supplier<String> text) {
+        return onWorker(() -> {
                     var words = new PromptWords(text.get());
                     List<Gatekeeper.Choice> choices = gatekeeper.read(words);
                     return new Reading(words, choices, gatekeeper.experts(choices, MOST_ANNOUNCED));
                 })
-                .onSuccess(read -> served.paging().announce(read.experts(), served.pipeline()));
+                .onSuccess(read -> paging.announce(read.experts()));
     }
 
-    void begins(Served served, Scheduler.Request request) {
-        if (!served.paging().isEmpty() && !Canary.USER.equals(request.user())) {
-            List<Integer> last =
-                    request.tokens().subList(Math.max(0, request.promptSize() - LAST_TOKENS), request.promptSize());
-            Tokenizer tokenizer = served.model().tokenizer();
-            running.put(request.session(), read(served, () -> text(last, tokenizer)));
+    void hear(Request request, RequestEvent event) {
+        if (event instanceof RequestEvent.Queued(long session) && !paging.isEmpty()) {
+            List<Integer> prompt = request.prompt();
+            List<Integer> last = prompt.subList(Math.max(0, prompt.size() - LAST_TOKENS), prompt.size());
+            Tokenizer tokenizer = driver.knownModel().tokenizer();
+            running.put(request.id(), new Running(session, read(() -> text(last, tokenizer))));
+        } else if (event instanceof RequestEvent.End && running.remove(request.id()) instanceof Running ended) {
+            paging.collect(ended.session(), uses -> ended.reading().compose(read -> onWorker(() -> learn(read, uses))));
         }
     }
 
@@ -131,14 +151,6 @@ final class Gatekeeping {
             text.writeBytes(bytes.length == 0 ? new byte[] {' '} : bytes);
         }
         return text.toString(StandardCharsets.UTF_8);
-    }
-
-    void ends(Served served, long session) {
-        Future<Reading> reading = running.remove(session);
-        if (reading != null) {
-            served.paging()
-                    .collect(session, uses -> reading.compose(read -> onWorker(served, () -> learn(read, uses))));
-        }
     }
 
     private boolean learn(Reading read, List<ExpertUse> uses) {
@@ -153,8 +165,8 @@ final class Gatekeeping {
         return requests.add(request);
     }
 
-    private <T> Future<T> onWorker(Served served, Callable<T> task) {
-        Hash256 model = served.model().manifest().modelRoot();
+    private <T> Future<T> onWorker(Callable<T> task) {
+        Hash256 model = driver.knownModel().manifest().modelRoot();
         return worker.executeBlocking(() -> {
             if (file == null) {
                 file = folder.resolve(model.toHex());

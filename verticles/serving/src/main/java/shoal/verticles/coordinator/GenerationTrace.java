@@ -3,9 +3,14 @@ package shoal.verticles.coordinator;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.trace.Span;
 import shoal.verticles.trace.Tracer;
@@ -16,9 +21,11 @@ import shoal.verticles.trace.Tracer;
  */
 final class GenerationTrace {
     private final Span whole;
-    private final Stages stages;
+    private final CoordinatorDriver driver;
+    private final StageStreams stages;
     private Span phase;
     private @Nullable Span failover;
+    private long session;
     private long tokens;
     private boolean computes;
 
@@ -36,20 +43,17 @@ final class GenerationTrace {
         static final Origin PLAIN = new Origin(null, false, null);
     }
 
-    /** Asks the pipeline's nodes for their spans, as {@link Frame.ExportSpans} does. */
-    interface Stages {
-        void export(TraceContext parent, boolean withDecode);
-    }
-
-    private GenerationTrace(Span whole, Stages stages) {
+    private GenerationTrace(Span whole, CoordinatorDriver driver, StageStreams stages) {
         this.whole = whole;
+        this.driver = driver;
         this.stages = stages;
         phase = whole.child("queue");
     }
 
     /** Returns null unless the generation is sampled. */
     static @Nullable GenerationTrace begin(
-            Tracer tracer, Origin origin, String model, Scheduler.Request request, Stages stages) {
+            Tracer tracer, Origin origin, CoordinatorDriver driver, Request request, StageStreams stages) {
+        String model = driver.knownModel().name();
         String operation = origin.isChat() ? "chat" : "text_completion";
         Span whole = tracer.begin(
                 operation + " " + model,
@@ -66,11 +70,11 @@ final class GenerationTrace {
                 .set("gen_ai.request.temperature", decimal(request.sampling().temperature()))
                 .set("gen_ai.request.top_p", decimal(request.sampling().topP()))
                 .set("gen_ai.response.model", model)
-                .set("gen_ai.usage.input_tokens", request.promptSize());
+                .set("gen_ai.usage.input_tokens", request.prompt().size());
         if (origin.responseId() != null) {
             whole.set("gen_ai.response.id", origin.responseId());
         }
-        return new GenerationTrace(whole, stages);
+        return new GenerationTrace(whole, driver, stages);
     }
 
     /** A plain cast would turn 0.7 into 0.699999988. */
@@ -78,25 +82,30 @@ final class GenerationTrace {
         return Double.parseDouble(Float.toString(value));
     }
 
-    /** The scheduler has sent the first micro-batch. */
-    void admitted() {
-        computes = true;
-        next("prefill");
-    }
-
-    void cached(int promptTokens) {
-        whole.set("gen_ai.usage.cache_read.input_tokens", promptTokens);
-    }
-
-    void token() {
-        if (tokens++ == 0) {
-            exportStages(false);
-            next("decode");
+    void hear(RequestEvent event) {
+        switch (event) {
+            case RequestEvent.Queued(long next) -> session = next;
+            case RequestEvent.Started() -> {
+                computes = true;
+                next("prefill");
+            }
+            case RequestEvent.PromptRead read -> whole.set("gen_ai.usage.cache_read.input_tokens", read.cached());
+            case RequestEvent.Token _ -> {
+                if (tokens++ == 0) {
+                    exportStages(false);
+                    next("decode");
+                }
+            }
+            case RequestEvent.Interrupted(String why) -> interrupted(why);
+            case RequestEvent.Resumed(Pipeline through, Provenance provenance) -> resumed(through, provenance.exact());
+            case RequestEvent.Finished end -> end(end.reason() == Frame.StopReason.LENGTH ? "length" : "stop");
+            case RequestEvent.Failed(ErrorCode code, String _) -> failed(code);
+            case RequestEvent.Accepted _, RequestEvent.Embedded _ -> {}
         }
     }
 
     /** The pipeline has stopped. Its nodes export now, because one that hands its work over ends before the generation does. */
-    void interrupted(String reason) {
+    private void interrupted(String reason) {
         if (failover == null) {
             exportStages(true);
             failover = whole.child("failover").set("shoal.failover.reason", reason);
@@ -104,7 +113,7 @@ final class GenerationTrace {
     }
 
     /** @param exact whether the new stages compute the same bits as those before */
-    void resumed(Pipeline through, boolean exact) {
+    private void resumed(Pipeline through, boolean exact) {
         if (failover != null) {
             failover.set("shoal.pipeline.epoch", through.epoch().number())
                     .set("shoal.failover.exact", exact)
@@ -113,11 +122,7 @@ final class GenerationTrace {
         }
     }
 
-    void finished(Frame.StopReason reason) {
-        end(reason == Frame.StopReason.LENGTH ? "length" : "stop");
-    }
-
-    void failed(ErrorCode code) {
+    private void failed(ErrorCode code) {
         if (code == ErrorCode.CANCELLED) {
             end("cancelled");
         } else {
@@ -144,8 +149,9 @@ final class GenerationTrace {
 
     private void exportStages(boolean withDecode) {
         TraceContext parent = phase.context();
-        if (computes && parent != null) {
-            stages.export(parent, withDecode);
+        Engine engine = driver.engine();
+        if (computes && parent != null && engine != null) {
+            stages.offerToAll(Feature.TRACES, new Frame.ExportSpans(engine.number(), session, parent, withDecode));
         }
     }
 }

@@ -26,6 +26,7 @@ import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.serving.Pipeline;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
 

@@ -47,6 +47,7 @@ final class Members {
     private final Set<NodeId> asking = new HashSet<>();
     private NodeNeeds needs = NodeNeeds.NONE;
     private Predicate<NodeId> barred = _ -> false;
+    private Predicate<NodeId> excluded = _ -> false;
     private boolean discovering;
 
     interface Listener {
@@ -157,6 +158,11 @@ final class Members {
         barred = isBarred;
     }
 
+    /** These stay known, and take no work at present. */
+    void exclude(Predicate<NodeId> isExcluded) {
+        excluded = isExcluded;
+    }
+
     boolean isBarred(NodeId id) {
         return barred.test(id);
     }
@@ -181,7 +187,11 @@ final class Members {
 
     boolean isWorking(NodeId id) {
         Result.Capabilities node = known.get(id);
-        return node != null && isAble(node) && !watch.isLost(id) && watch.availability(id) == Availability.WORKING;
+        return node != null
+                && isAble(node)
+                && !excluded.test(id)
+                && !watch.isLost(id)
+                && watch.availability(id) == Availability.WORKING;
     }
 
     /** From now on, only nodes that can compute the model take work. */

@@ -36,7 +36,11 @@ import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
@@ -286,6 +290,7 @@ record Model(
             case Local.Prompt.Chat conversation -> encode(conversation, null);
             case Local.Prompt.Gap gap -> encode(gap, Integer.MAX_VALUE);
             case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
+            case Local.Prompt.Journalled(Frame.JournalBegun begun) -> known(begun.prompt());
         };
     }
 
@@ -354,5 +359,23 @@ record Model(
                     + "; shorten the prompt or ask for fewer tokens");
         }
         return tokens;
+    }
+
+    /** The nearest to the wanted encoding that the rows before a layer allow. Rows with token ids or positions must not be rounded. */
+    static ActivationType encoding(ActivationType wanted, ModelLayout layout, int layer) {
+        if (layout.needsExactRows(layer)) {
+            return ActivationType.F32;
+        }
+        return wanted.fits(layout.rowWidth(layer)) ? wanted : ActivationType.F16_SCALED;
+    }
+
+    /** @throws CommandException if these cannot be the first tokens of an answer */
+    void check(Progress progress, int maxTokens) {
+        known(progress.tokens().stream().map(ChosenToken::id).toList());
+        if (progress.tokens().size() > maxTokens) {
+            throw new CommandException(
+                    "the answer has " + progress.tokens().size() + " tokens, and the machines that took over hold a"
+                            + " context for " + maxTokens + ". Ask again with a shorter prompt");
+        }
     }
 }

@@ -11,8 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Consumer;
-import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.Picture;
@@ -21,9 +19,8 @@ import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.Contact;
-import shoal.codec.wire.BatchHead;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Slice;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.Peers;
@@ -141,27 +138,5 @@ final class Pictures {
     private @Nullable Contact firstNode() {
         Pipeline now = pipeline.get();
         return now == null ? null : now.hops().getFirst().node();
-    }
-
-    /** Makes the frames that go ahead of a micro-batch. @param feeds gives null for a sequence without pictures */
-    static void sendRows(BatchHead head, LongFunction<@Nullable PictureFeed> feeds, Consumer<Frame> firstStage) {
-        int row = 0;
-        for (Slice slice : head.slices()) {
-            PictureFeed feed = feeds.apply(slice.session());
-            int offset = row - slice.firstPosition();
-            if (feed != null) {
-                feed.rows(
-                        slice.firstPosition(),
-                        slice.end(),
-                        (position, width, rows) -> firstStage.accept(new Frame.PictureRows(
-                                head.pipeline(),
-                                head.epoch(),
-                                head.number(),
-                                position + offset,
-                                width,
-                                Frame.floats(rows, 0, rows.length))));
-            }
-            row += slice.tokenCount();
-        }
     }
 }

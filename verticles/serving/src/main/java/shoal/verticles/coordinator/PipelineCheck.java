@@ -4,7 +4,6 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
-import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.Recomputation;
@@ -17,9 +16,10 @@ import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.serving.CheckOutcome;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 
 /** The checkpoints of one generation through one pipeline: all stages sign, their claims are compared, and some are audited. */
 final class PipelineCheck {
@@ -28,47 +28,18 @@ final class PipelineCheck {
     private final Pipeline pipeline;
     private final long number;
     private final long session;
-    private final Sampled answer;
+    private EngineEffect.Check answer;
     private final List<StageAudit> stages = new ArrayList<>();
 
-    /**
-     * What the coordinator knows of an answer.
-     *
-     * @param tokens the prompt and all that was generated; it grows
-     * @param states gives the state with which the token at a position was chosen
-     * @param start position of the first token that this generation chose
-     */
-    record Sampled(
-            Sampling sampling, int promptSize, List<Integer> tokens, IntFunction<SamplingState> states, int start) {
-        Choosing from(int position) {
-            return Choosing.of(sampling, promptSize, position, states.apply(position), tokens);
-        }
-    }
-
-    sealed interface Outcome {
-        /**
-         * @param claims null where a node is too old to sign
-         * @param confirmed how many positions audits have confirmed in all stages that can be audited
-         * @param lastToken the one after the claims' last position
-         */
-        record Passed(List<@Nullable SignedClaim> claims, int confirmed, int lastToken) implements Outcome {}
-
-        /** @param suspects one of whom is at fault, unless stages were lost meanwhile */
-        record Unclear(String why, List<NodeId> suspects) implements Outcome {}
-
-        /** The answer may be wrong. */
-        record Spoiled(String why, List<NodeId> suspects) implements Outcome {}
-    }
-
-    PipelineCheck(Audits audits, Served served, long session, Sampled answer) {
+    PipelineCheck(Audits audits, Model model, EngineEffect.Check first) {
         this.audits = audits;
-        this.session = session;
-        this.answer = answer;
-        model = served.model();
-        pipeline = served.pipeline();
-        number = served.number();
+        this.model = model;
+        answer = first;
+        session = first.session();
+        pipeline = first.pipeline();
+        number = first.engine();
         for (Pipeline.Hop hop : pipeline.hops()) {
-            stages.add(new StageAudit(audits, model, hop, stages.size(), number, session, answer.tokens()));
+            stages.add(new StageAudit(audits, model, hop, stages.size(), number, session, () -> answer.tokens()));
         }
     }
 
@@ -76,18 +47,11 @@ final class PipelineCheck {
         return pipeline;
     }
 
-    /** For each stage, as {@link StageAudit#confirmation}. */
-    List<@Nullable SignedClaim> confirmations() {
-        var all = new ArrayList<@Nullable SignedClaim>();
-        stages.forEach(stage -> all.add(stage.confirmation()));
-        return all;
-    }
-
-    /**
-     * @param known the sequence as far as the checkpoint reaches
-     * @param endToken whether an end token follows it, which only the last stage knows
-     */
-    Future<Outcome> check(List<Integer> known, boolean endToken) {
+    /** One at a time. */
+    Future<CheckOutcome> check(EngineEffect.Check wish) {
+        answer = wish;
+        List<Integer> known = wish.tokens();
+        boolean endToken = wish.checkpoint().endToken(); // Only the last stage knows which.
         int length = known.size() - (endToken ? 0 : 1);
         List<Future<@Nullable SignedClaim>> asked = IntStream.range(0, stages.size())
                 .mapToObj(stage -> claim(stage, length))
@@ -97,14 +61,14 @@ final class PipelineCheck {
                     var claims = new ArrayList<@Nullable SignedClaim>();
                     for (Future<@Nullable SignedClaim> claim : asked) {
                         if (claim.failed()) {
-                            return Future.<Outcome>succeededFuture(new Outcome.Unclear(
+                            return Future.<CheckOutcome>succeededFuture(new CheckOutcome.Unclear(
                                     String.valueOf(claim.cause().getMessage()), nodes(claims.size(), -1)));
                         }
                         claims.add(claim.result());
                     }
                     return compare(claims, endToken ? withEndToken(known, claims.getLast()) : known);
                 })
-                .otherwise(failure -> new Outcome.Unclear(
+                .otherwise(failure -> new CheckOutcome.Unclear(
                         String.valueOf(failure.getMessage()),
                         failure instanceof StageAudit.WithheldException withheld ? List.of(withheld.node) : List.of()));
     }
@@ -132,8 +96,7 @@ final class PipelineCheck {
                                     : stage == stages.size() - 1
                                             && choice.first() >= answer.start()
                                             && choice.first() <= length
-                                            && choice.state()
-                                                    .equals(answer.states().apply(choice.first())));
+                                            && choice.state().equals(answer.stateAt(choice.first())));
                     if (!audits.trust().allows(hop.node().id(), claim.helpers())) {
                         return Future.failedFuture(
                                 "node " + hop.node().id().toShortHex() + " signed for helpers that it was not given");
@@ -163,12 +126,12 @@ final class PipelineCheck {
         return tokens;
     }
 
-    private Future<Outcome> compare(List<@Nullable SignedClaim> claims, List<Integer> tokens) {
+    private Future<CheckOutcome> compare(List<@Nullable SignedClaim> claims, List<Integer> tokens) {
         var bare = new ArrayList<@Nullable Claim>();
         claims.forEach(signed -> bare.add(signed == null ? null : signed.claim()));
         Contradiction found = Contradiction.among(bare, answer.sampling(), answer.promptSize(), tokens);
         if (found != null) {
-            return Future.succeededFuture(new Outcome.Spoiled(found.what(), nodes(found.before(), found.after())));
+            return Future.succeededFuture(new CheckOutcome.Spoiled(found.what(), nodes(found.before(), found.after())));
         }
         // Only now, with every stage bound by its signature, is the audited stage drawn.
         var auditable = new ArrayList<StageAudit>();
@@ -188,7 +151,7 @@ final class PipelineCheck {
                 boolean chooses = claim.choice() != null;
                 Hash256 expected =
                         chooses ? HashChain.ofTokens(tokens.subList(answer.start(), tokens.size())) : claim.output();
-                running.add(audit.recompute(claim, chooses ? answer.from(answer.start()) : null)
+                running.add(audit.recompute(claim, chooses ? answer.choosingFrom(answer.start()) : null)
                         .onSuccess(second -> {
                             // A last stage that took over has signed for fewer tokens than the auditor, so its logits
                             // cannot be compared.
@@ -214,7 +177,8 @@ final class PipelineCheck {
                     .orElse(0);
             return all.failed()
                     ? Future.failedFuture(all.cause())
-                    : Future.succeededFuture(new Outcome.Passed(claims, confirmed, tokens.getLast()));
+                    : Future.succeededFuture(
+                            new CheckOutcome.Passed(claims, confirmations(), confirmed, tokens.getLast()));
         });
     }
 
@@ -223,26 +187,32 @@ final class PipelineCheck {
      * that they belong to one picture, and their result then depends on how they were batched. An earlier stage could frame a later
      * one with such rows, so there the earlier stages are judged first.
      */
-    private Future<Outcome> settle(List<@Nullable SignedClaim> claims, int stage, SignedClaim auditors) {
+    private Future<CheckOutcome> settle(List<@Nullable SignedClaim> claims, int stage, SignedClaim auditors) {
         Future<Boolean> found = Future.succeededFuture(false);
         for (int index = model.layout().pictureWidth() > 0 ? 0 : stage; index <= stage; index++) {
             SignedClaim signed = claims.get(index);
             StageAudit audit = stages.get(index);
             if (signed != null && Recomputation.canRepeat(signed.claim().setup())) {
                 Claim.Choice choice = signed.claim().choice();
-                Choosing choosing = choice == null ? null : answer.from(choice.first());
+                Choosing choosing = choice == null ? null : answer.choosingFrom(choice.first());
                 found = found.compose(lied -> lied ? Future.succeededFuture(true) : audit.judge(signed, choosing));
             }
         }
-        Choosing asked = auditors.claim().choice() == null ? null : answer.from(answer.start());
+        Choosing asked = auditors.claim().choice() == null ? null : answer.choosingFrom(answer.start());
         String why = "an audit of layers " + auditors.claim().setup().layers() + " gave another result";
         return found.compose(lied -> lied || audits.isSelf(auditors.node())
                         ? Future.succeededFuture(lied)
                         : stages.get(stage).judge(auditors, asked))
-                .<Outcome>map(lied -> new Outcome.Spoiled(why, lied ? List.of() : nodes(stage, -1)))
-                .otherwise(failure -> new Outcome.Spoiled(
+                .<CheckOutcome>map(lied -> new CheckOutcome.Spoiled(why, lied ? List.of() : nodes(stage, -1)))
+                .otherwise(failure -> new CheckOutcome.Spoiled(
                         why + ", and the coordinator could not recompute it: " + failure.getMessage(),
                         nodes(stage, -1)));
+    }
+
+    private List<@Nullable SignedClaim> confirmations() {
+        var all = new ArrayList<@Nullable SignedClaim>();
+        stages.forEach(stage -> all.add(stage.confirmation()));
+        return all;
     }
 
     private List<NodeId> nodes(int one, int other) {

@@ -16,6 +16,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;

@@ -1,6 +1,7 @@
 package shoal.verticles.coordinator;
 
 import java.nio.charset.StandardCharsets;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -10,8 +11,12 @@ import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyDecoder;
 import shoal.bridge.model.text.reply.ToolSignatures;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestFeature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.json.JsonMapper;
@@ -30,13 +35,23 @@ record PreparedRequest(
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
     /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(
-            Model model, Local.Prompt asked, @Nullable PictureChat pictures, Sampling sampling, List<String> stop) {
-        List<Integer> prompt = model.runnable(
-                pictures == null
-                        ? asked
-                        : new Local.Prompt.Tokens(pictures.prompt().tokens()),
-                sampling);
+    static PreparedRequest of(Model model, Local.StartGeneration job, @Nullable PictureChat pictures) {
+        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)) {
+            model.encode(job.prompt(), false, false);
+            return inherited(model, begun);
+        }
+        Sampling sampling = job.chosen().over(model.recommended()).applyTo(job.sampling());
+        Local.Resumed resumed = job.resumed();
+        // Images are found by their places in the prompt, so one that has any is tokenized anew.
+        Local.Prompt tokens = pictures != null
+                ? new Local.Prompt.Tokens(pictures.prompt().tokens())
+                : resumed != null ? new Local.Prompt.Tokens(resumed.prompt()) : job.prompt();
+        return of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
+                .endingAt(job.endTokens(), model);
+    }
+
+    private static PreparedRequest of(
+            Model model, Local.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
         ChatFormat format = model.chat();
         if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
             return new PreparedRequest(
@@ -66,7 +81,7 @@ record PreparedRequest(
     }
 
     /** Bars the model's end tokens if the client wants that, as llama.cpp does. @throws CommandException if it cannot be done */
-    PreparedRequest endingAt(Local.EndTokens wanted, Model model) {
+    private PreparedRequest endingAt(Local.EndTokens wanted, Model model) {
         if (!wanted.ignoresOwn()) {
             return this;
         }
@@ -87,7 +102,7 @@ record PreparedRequest(
     }
 
     /** The request that another coordinator has journalled. */
-    static PreparedRequest inherited(Model model, Frame.JournalBegun begun) {
+    private static PreparedRequest inherited(Model model, Frame.JournalBegun begun) {
         String grammar = begun.sampling().grammar();
         Continuation from = Continuation.NONE;
         ToolSignatures tools = ToolSignatures.NONE;
@@ -99,24 +114,84 @@ record PreparedRequest(
             grammar = lines[1].equals(ANY_TEXT) ? "" : lines[1];
         }
         ChatFormat format = model.chat();
-        ReplyDecoder decoder = format != null
-                        && JsonMapper.shared()
-                                .readTree(begun.form())
-                                .path("chat")
-                                .asBoolean(false)
+        ReplyDecoder decoder = format != null && isChat(begun)
                 ? format.decoder(begun.prompt(), from, tools, begun.stop(), grammar)
                 : model.plainDecoder(begun.prompt(), begun.stop());
         return new PreparedRequest(begun.prompt(), begun.sampling().withGrammar(grammar), from, tools, decoder);
     }
 
     /** The sampling as the journal holds it; null if the tools leave it too large. */
-    @Nullable Sampling journalled() {
+    private @Nullable Sampling journalled() {
         String grammar = sampling.grammar();
         if (tools.isEmpty() && from == Continuation.NONE && !grammar.startsWith(COMMENT)) {
             return sampling;
         }
         String both = COMMENT + from + " " + tools.toJson() + "\n" + (grammar.isEmpty() ? ANY_TEXT : grammar);
         return fits(both) ? sampling.withGrammar(both) : null;
+    }
+
+    private static boolean isChat(Frame.JournalBegun begun) {
+        return JsonMapper.shared().readTree(begun.form()).path("chat").asBoolean(false);
+    }
+
+    /** Whether this is the very prompt that another coordinator has accepted. */
+    boolean isResumed(Local.StartGeneration job) {
+        return job.resumed() instanceof Local.Resumed resumed
+                && resumed.prompt().equals(prompt);
+    }
+
+    /** How far the client is. */
+    Progress progress(Local.StartGeneration job) {
+        Progress had = job.resumed() instanceof Local.Resumed resumed ? resumed.progress() : Progress.NONE;
+        return had.tokens().isEmpty() || isResumed(job)
+                ? had
+                : new Progress(had.tokens(), had.provenance().inexact(), had.recoveries());
+    }
+
+    Request request(long id, Local.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
+        Local.Client client = job.client();
+        var features = EnumSet.of(RequestFeature.DRAFTS);
+        if (job.scorePrompt()) {
+            features.add(RequestFeature.PROMPT_SCORES);
+        }
+        if (!job.endTokens().further().isEmpty()) {
+            features.add(RequestFeature.STOP_TOKENS);
+        }
+        if (client.receipt()) {
+            features.add(RequestFeature.RECEIPT);
+        }
+        String form = client.form();
+        Sampling journalled = form == null ? null : journalled();
+        return new Request(
+                id,
+                client.user(),
+                client.streamed() ? Request.Audience.STREAM : Request.Audience.WHOLE,
+                features,
+                prompt,
+                maxTokens,
+                sampling,
+                images,
+                progress,
+                form == null || journalled == null
+                        ? null
+                        : new Frame.JournalBegun(
+                                client.answer(),
+                                form,
+                                client.user(),
+                                prompt,
+                                maxTokens,
+                                journalled,
+                                job.stop(),
+                                job.chances()),
+                List.of());
+    }
+
+    GenerationTrace.Origin origin(Local.StartGeneration job) {
+        boolean isChat = job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+                ? isChat(begun)
+                : job.prompt() instanceof Local.Prompt.Chat;
+        return new GenerationTrace.Origin(
+                job.client().trace(), isChat, job.client().answer());
     }
 
     private static boolean fits(String grammar) {

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -15,10 +16,10 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.Sampling;
-import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 
@@ -28,13 +29,13 @@ final class Proving {
     private static final Duration GENERATION = Duration.ofSeconds(60);
     private static final int TRACE_SECONDS = 90;
 
-    private final Generations generations;
+    private final EngineDriver engine;
     private final Groups groups;
     private final Commands commands;
     private final Profile profile;
 
-    Proving(Generations generations, Groups groups, Commands commands, Profile profile) {
-        this.generations = generations;
+    Proving(EngineDriver engine, Groups groups, Commands commands, Profile profile) {
+        this.engine = engine;
         this.groups = groups;
         this.commands = commands;
         this.profile = profile;
@@ -56,7 +57,7 @@ final class Proving {
         return countTwice
                 .get()
                 .compose(_ -> toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class))
-                .compose(_ -> generate(model, through, prompt, wish.tokens()))
+                .compose(_ -> generate(prompt, wish.tokens()))
                 .compose(done -> countTwice.get().map(done))
                 .compose(done -> toAll(nodes, new Command.Trace(0), Result.Receipts.class)
                         .compose(receipts -> toAll(nodes, new Command.GetCapabilities(), Result.Capabilities.class)
@@ -73,38 +74,27 @@ final class Proving {
     /** A generation that is over. @param trouble why it broke, else empty */
     private record Done(long session, List<Integer> tokens, String trouble) {}
 
-    private Future<Done> generate(Model model, Pipeline through, List<Integer> prompt, int maxTokens) {
-        Promise<Done> over = Promise.promise();
+    private Future<Done> generate(List<Integer> prompt, int maxTokens) {
+        Promise<String> over = Promise.promise();
         var tokens = new ArrayList<Integer>();
-        var id = new long[1];
-        id[0] = generations.run(
-                model, through, prompt, maxTokens, Sampling.GREEDY, 0, "verify", new Generations.Listener() {
-                    @Override
-                    public boolean allowsDrafts() {
-                        return false; // The receipts must match the answer token for token.
-                    }
-
-                    @Override
-                    public boolean token(int token, float logProbability, List<TokenLogprob> top) {
-                        tokens.add(token);
-                        return false;
-                    }
-
-                    @Override
-                    public void finished(Frame.StopReason reason) {
-                        over.tryComplete(new Done(id[0], List.copyOf(tokens), ""));
-                    }
-
-                    @Override
-                    public void failed(ErrorCode code, String message) {
-                        over.tryComplete(new Done(id[0], List.copyOf(tokens), message));
+        long id = EngineDriver.newId();
+        // It has no drafts, since the stages' notes must match the answer token for token.
+        engine.submit(
+                Request.generation(
+                        id, "verify", Request.Audience.INTERNAL, Set.of(), prompt, maxTokens, Sampling.GREEDY),
+                null,
+                event -> {
+                    if (event instanceof RequestEvent.Token next) {
+                        tokens.add(next.token().id());
+                    } else if (event instanceof RequestEvent.End end) {
+                        over.tryComplete(end instanceof RequestEvent.Failed failed ? failed.message() : "");
                     }
                 });
-        return over.future().timeout(GENERATION.toSeconds(), TimeUnit.SECONDS).recover(_ -> {
-            generations.cancel(id[0]);
-            return Future.succeededFuture(
-                    new Done(id[0], List.copyOf(tokens), "no end of it within " + GENERATION.toSeconds() + " s"));
-        });
+        return over.future()
+                .timeout(GENERATION.toSeconds(), TimeUnit.SECONDS)
+                .onFailure(_ -> engine.cancel(id))
+                .otherwise("no end of it within " + GENERATION.toSeconds() + " s")
+                .map(trouble -> new Done(id, List.copyOf(tokens), trouble));
     }
 
     /** Answers of those that answer. */

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +20,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.ReplayLog;
+import shoal.codec.serving.Pipeline;
 
 /**
  * The audits of one stage for one answer. It fetches the stage's input, has an auditor compute it, and on a difference computes it
@@ -35,7 +37,7 @@ final class StageAudit {
     private final long session;
 
     /** The sequence so far; a first stage's input is taken from it. */
-    private final List<Integer> tokens;
+    private final Supplier<List<Integer>> tokens;
 
     /** Under which the input is kept here, so that a stage that sees a dispute coming cannot hold it back. */
     private final long key;
@@ -78,7 +80,7 @@ final class StageAudit {
             int stage,
             long pipeline,
             long session,
-            List<Integer> tokens) {
+            Supplier<List<Integer>> tokens) {
         this.audits = audits;
         this.model = model;
         this.hop = hop;
@@ -191,8 +193,8 @@ final class StageAudit {
 
     private Future<ByteBuffer> rows(int first, int count, int rowBytes) {
         if (stage == 0) {
-            return first + count <= tokens.size()
-                    ? Future.succeededFuture(HashChain.rows(tokens.subList(first, first + count)))
+            return first + count <= tokens.get().size()
+                    ? Future.succeededFuture(HashChain.rows(tokens.get().subList(first, first + count)))
                     : Future.failedFuture(withheld("the answer is being redone"));
         }
         ReplayLog kept = audits.inputs();

@@ -18,6 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.Addresses;

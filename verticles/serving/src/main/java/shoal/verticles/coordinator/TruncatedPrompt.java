@@ -28,7 +28,8 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
         int limit = wanted.maxTokens() < context ? wanted.maxTokens() : context - answer;
         return switch (request.prompt()) {
-            case Local.Prompt.Text _, Local.Prompt.Tokens _ -> text(tokens, limit, wanted.keepsStart(), model);
+            case Local.Prompt.Text _, Local.Prompt.Tokens _, Local.Prompt.Journalled _ ->
+                text(tokens, limit, wanted.keepsStart(), model);
             case Local.Prompt.Gap gap ->
                 new TruncatedPrompt(
                         new Local.Prompt.Tokens(model.encode(gap, limit)),

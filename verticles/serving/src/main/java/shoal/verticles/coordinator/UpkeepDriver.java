@@ -1,9 +1,7 @@
 package shoal.verticles.coordinator;
 
-import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -11,12 +9,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -24,20 +21,21 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
-import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.Standing;
-import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
-import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -46,69 +44,48 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.driver.MachineDriver;
 import shoal.verticles.peer.Peers;
 
-/** Feeds {@link Upkeep} what happens to nodes and pipelines, and carries out what it decides. One event loop. */
+/** Tells the coordinator what happens to nodes, and carries out its plans and loads. One event loop. */
 final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(UpkeepDriver.class);
 
     private static final long GROUPS_MILLIS = 5_000;
 
     private final Vertx vertx;
-    private final Context context;
-    private final Peers endpoint;
     private final CommandBus bus;
     private final Commands commands;
-    private final ModelFinder finder;
+    private final CoordinatorDriver driver;
     private final Watch watch;
     private final Members members;
     private final Loading loading;
-    private final Generations generations;
     private final Audits audits;
+    private final DiskPrefixes prefixes;
     private final Placing placing;
     private final ExpertOrders expertOrders;
     private final Groups groups;
-    private final WarmUp warmUp;
-    private final Upkeep upkeep;
-    private final MachineDriver<UpkeepInput, UpkeepEffect> driver;
 
-    /** The pipelines of the way in use and of those tried since. */
-    private final TreeMap<Epoch, Pipeline> pipelines = new TreeMap<>();
-
-    private @Nullable Future<Model> search;
-    private @Nullable Model model;
-
-    /** Why the model is not found yet. */
-    private @Nullable String trouble;
-
-    UpkeepDriver(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, Commands commands) {
-        this.vertx = vertx;
-        this.context = vertx.getOrCreateContext();
-        this.endpoint = endpoint;
+    UpkeepDriver(
+            Peers endpoint,
+            CommandBus bus,
+            Profile profile,
+            Commands commands,
+            ModelFinder finder,
+            CoordinatorDriver driver) {
+        this.vertx = endpoint.vertx();
         this.bus = bus;
         this.commands = commands;
-        Profile.Coordinator wishes = profile.coordinator();
-        generations = new Generations(
-                vertx,
-                endpoint,
-                commands,
-                profile,
-                through -> feed(new UpkeepInput.Faulty(through.epoch())),
-                this::slow);
-        upkeep = new Upkeep(
-                new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()), generations::running);
-        driver = new MachineDriver<>(vertx, upkeep, new UpkeepInput.Tick(), this::carryOut, this::failed);
+        this.driver = driver;
         placing = new Placing(vertx, endpoint, commands, profile);
         expertOrders = new ExpertOrders(commands, profile);
-        finder = new ModelFinder(vertx, endpoint, bus, profile, preset);
-        watch = new Watch(vertx, endpoint, upkeep::epoch, Liveness.Bounds.CLOSE, this);
+        watch = new Watch(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
-        audits = new Audits(vertx, endpoint, bus, profile, generations, members, this);
-        generations.auditWith(audits);
+        audits = new Audits(vertx, endpoint, bus, profile, driver, members, this);
+        prefixes = new DiskPrefixes(endpoint, profile, driver, audits.liars()::isBarred);
         members.bar(audits.liars()::isBarred);
+        members.exclude(node -> driver.engine() != null && !state().succession().mayUse(node));
         loading = new Loading(endpoint, bus, commands, members, finder);
         groups = new Groups(
                 endpoint, members, new GroupChoice(endpoint, placing, profile, members, expertOrders), this::layout);
         audits.oversee(groups);
-        warmUp = new WarmUp(vertx, generations, Duration.ofSeconds(wishes.warmUpSeconds()));
     }
 
     /** Gets to know the nodes; another coordinator may give the work meanwhile. */
@@ -118,60 +95,35 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         vertx.setPeriodic(GROUPS_MILLIS, _ -> groups.review());
         bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
         bus.onNews(Command.ShardDamaged.class, this::damaged);
-    }
-
-    void stop() {
-        driver.stop();
-        generations.stop();
-        watch.stop();
-    }
-
-    Future<Model> findModel() {
-        if (model != null) {
-            return Future.succeededFuture(model);
-        }
-        // A draft model that does not fit is tried again without fetching the model again.
-        Future<Model> found = search == null || search.failed() ? finder.find() : search;
-        search = found;
-        return found.compose(known -> generations.prepare(known).map(known)).onSuccess(known -> {
-            model = known;
-            members.require(known.needs());
-            feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
-            members.ids().forEach(this::described);
+        // A standby learns in this way where the spares are.
+        bus.onNews(Command.ShardLoaded.class, (node, _) -> {
+            if (driver.engine() == null && members.get(node) != null) {
+                members.update(node).onSuccess(_ -> described(node));
+            }
         });
     }
 
-    /** Why this coordinator cannot begin, or null once it can. */
-    void troubled(@Nullable String reason) {
-        if (reason != null && !reason.equals(trouble)) {
-            LOG.warn(
-                    "not ready: {}{} Trying again every {} ms.",
-                    reason,
-                    reason.endsWith(".") ? "" : ".",
-                    Upkeep.RETRY.toMillis());
-        }
-        trouble = reason;
+    void stop() {
+        watch.stop();
     }
 
-    /** From now on this coordinator gives the work. @param before as another one has placed the layers; null if none has */
-    void work(Frame.@Nullable JournalPlaced before) {
-        if (before != null) {
-            warmUp.skip();
-            feed(new UpkeepInput.Inherit(
-                    before.stages().stream().map(Frame.StageEntry::layers).toList(),
-                    before.stages().stream().map(Frame.StageEntry::node).toList()));
-        }
-        feed(new UpkeepInput.Work());
+    /** The coordinator has begun, and has heard of no node yet. */
+    void found(Model known) {
+        members.require(known.needs());
+        feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
+        members.ids().forEach(this::joined);
     }
 
-    /** Another coordinator gives the work: what runs here fails. */
-    void rest(String why) {
-        feed(new UpkeepInput.Rest());
-        generations.end(ErrorCode.LOST, why);
+    private Coordinator state() {
+        return Objects.requireNonNull(driver.state(), "the model is not known yet");
     }
 
-    Generations generations() {
-        return generations;
+    private Epoch epoch() {
+        return driver.state() == null ? new Epoch(0) : state().upkeep().epoch();
+    }
+
+    DiskPrefixes prefixes() {
+        return prefixes;
     }
 
     Audits audits() {
@@ -190,51 +142,20 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         return watch;
     }
 
-    @Nullable Model model() {
-        return model;
-    }
-
-    /** As {@link Upkeep#ready}. */
-    @Nullable Pipeline pipeline() {
-        return pipelineOf(upkeep.ready());
-    }
-
-    /** As {@link Upkeep#accepting}. */
-    @Nullable Pipeline accepting() {
-        return pipelineOf(upkeep.accepting());
-    }
-
     private GroupChoice.@Nullable Layout layout() {
-        Pipeline through = accepting();
-        return through == null ? null : GroupChoice.Layout.of(known(), through, upkeep.sequences());
-    }
-
-    private @Nullable Pipeline pipelineOf(@Nullable Way way) {
-        return way == null ? null : pipelines.get(way.epoch());
-    }
-
-    boolean waitsForNodes() {
-        return upkeep.waitsForNodes();
-    }
-
-    String notReady() {
-        String why = trouble != null
-                ? trouble
-                : model == null
-                        ? "it waits for the model's vocabulary file."
-                        : warmUp.isRunning()
-                                ? "it waits for its warm-up to end, which takes a few seconds."
-                                : upkeep.whyNotReady();
-        return "the swarm is not ready: " + why;
+        Pipeline through = driver.accepting();
+        return through == null
+                ? null
+                : GroupChoice.Layout.of(known(), through, state().upkeep().sequences());
     }
 
     /** How layers would be placed now, and what each node is worth. @throws CommandException if the model is not known yet */
     Future<Local.PlanTold> plan(@Nullable Integer sequences) {
-        Model known = model;
+        Model known = driver.model();
         if (known == null) {
-            throw new CommandException(notReady());
+            throw new CommandException(driver.whyNotReady());
         }
-        int count = sequences == null ? upkeep.sequences() : sequences;
+        int count = sequences == null ? state().upkeep().sequences() : sequences;
         return members.refresh()
                 .compose(_ -> placing.plan(known, members.working(), count, false, true))
                 .compose(planned -> report(planned, count));
@@ -261,12 +182,20 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     // ------------------------------------------------------------------------------------------- inputs
 
-    /**
-     * Replies of the bus come on duplicates of the context, and the driver would queue their inputs behind later ones. So each input is
-     * queued alike.
-     */
-    void feed(UpkeepInput input) {
-        context.runOnContext(_ -> driver.feed(input));
+    private void feed(UpkeepInput input) {
+        driver.feed(input);
+    }
+
+    @Override
+    public Frame.@Nullable AskLease askLease(boolean answers) {
+        return driver.state() == null ? null : state().askLease(answers, MachineDriver.nowNanos());
+    }
+
+    @Override
+    public void reported(NodeId node, Frame.@Nullable Lease lease) {
+        if (!members.isBarred(node) && !watch.isLost(node)) {
+            driver.feed(new Succession.Input.Reported(node, lease));
+        }
     }
 
     @Override
@@ -288,14 +217,14 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         feed(known == null ? new UpkeepInput.Silent(node) : new UpkeepInput.Described(member(known)));
     }
 
-    private void slow(NodeId node) {
+    void slow(NodeId node) {
         if (!groups.explainSlowness(node)) {
             feed(new UpkeepInput.Slow(node));
         }
     }
 
     private Member member(Result.Capabilities node) {
-        Model known = model;
+        Model known = driver.model();
         return known == null
                 ? new Member(node.node(), 0, null, Set.of(), Set.of(), "")
                 : Placing.member(known, node, members.unfit(node), expertOrders.isHolder(known, node));
@@ -312,21 +241,21 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     /** A node that has dropped its layers counts as one that has left and come again. */
     private void damaged(NodeId node, Command.ShardDamaged news) {
-        Model known = model;
+        Model known = driver.model();
         if (known == null
                 || known.manifest().shards().stream()
                         .noneMatch(shard -> shard.piecesRoot().equals(news.piecesRoot()))) {
             return;
         }
-        PipelinePrefixes.purge(endpoint, known.manifest().modelRoot());
+        prefixes.purge();
         Result.Capabilities member = members.get(node);
         if (!news.used() || member == null) {
             return;
         }
-        Served served = generations.served(known);
-        if (served != null
-                && (served.hasRunOn(node) || groups.hasHelper(node) || expertOrders.isHolder(known, member))) {
-            served.discardAll(Command.ShardDamaged.apology(news.file(), node));
+        Engine engine = driver.engine();
+        if (engine != null
+                && (engine.hasRunOn(node) || groups.hasHelper(node) || expertOrders.isHolder(known, member))) {
+            driver.feed(new EngineInput.Damaged(Command.ShardDamaged.apology(news.file(), node)));
         }
         lost(node, news.file() + " is damaged there");
         members.ask(node, "repairs " + news.file());
@@ -367,14 +296,14 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
 
     @Override
     public void heardOf(Epoch other) {
-        if (other.compareTo(upkeep.epoch()) >= 0) {
+        if (other.compareTo(epoch()) >= 0) {
             feed(new UpkeepInput.HeardOf(other));
         }
     }
 
     // ------------------------------------------------------------------------------------------ effects
 
-    private void carryOut(UpkeepEffect effect) {
+    void carryOut(UpkeepEffect effect) {
         switch (effect) {
             case UpkeepEffect.Discover() -> members.discover();
             case UpkeepEffect.Plan plan -> answer(plan.ticket(), () -> place(plan));
@@ -388,32 +317,19 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                 loading.standBy(known(), spare).onFailure(failure -> LOG.debug("{}", failure.getMessage()));
             case UpkeepEffect.Covered(int shards) ->
                 reached(Milestone.LAYERS_COVERED, "every node has its shards; " + shards + " are covered");
-            case UpkeepEffect.Try(Way way, Duration patience) ->
-                prove(
-                        way,
-                        through -> Canary.fly(vertx, generations, known(), through, patience)
-                                .compose(_ -> warmUp.once(known(), through)));
-            case UpkeepEffect.TryWithAnswers(Way way) ->
-                prove(way, through -> generations.resumeUntried(known(), through));
-            case UpkeepEffect.Use(Way way, Standing planned) -> use(way, planned);
-            case UpkeepEffect.Suspend(Way way, String why) -> {
-                Pipeline through = pipelineOf(way);
-                if (through != null) {
-                    generations.suspend(through, why);
-                }
-            }
-            case UpkeepEffect.StandBy(var spares) -> generations.standBy(known(), members.contacts(spares));
+            case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
             case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes);
             case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
             case UpkeepEffect.Waiting(String reason) -> bus.tell(Addresses.WAITING, new Local.Waiting(reason, false));
             case UpkeepEffect.Note(boolean warning, String text) ->
-                LOG.atLevel(warning ? org.slf4j.event.Level.WARN : org.slf4j.event.Level.INFO)
-                        .log("{}", text);
+                LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
+            case UpkeepEffect.Try _, UpkeepEffect.TryWithAnswers _, UpkeepEffect.Use _, UpkeepEffect.Suspend _ ->
+                throw new IllegalArgumentException(effect.getClass().getSimpleName() + " is the coordinator's own");
         }
     }
 
-    /** A transfer has no timeout here, so its ticket must be answered. Plans and trials catch their own faults. */
-    private void failed(UpkeepEffect effect, Throwable fault) {
+    /** A transfer has no timeout here, so its ticket must be answered. Plans catch their own faults. */
+    void failed(UpkeepEffect effect, Throwable fault) {
         if (effect instanceof UpkeepEffect.Load load) {
             transfer(load.ticket(), Future.failedFuture(fault));
         } else if (effect instanceof UpkeepEffect.Unload unload) {
@@ -489,34 +405,10 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
                         ticket, String.valueOf(failure.getMessage()), CommandException.codeOf(failure))));
     }
 
-    private void prove(Way way, Function<Pipeline, Future<Void>> canary) {
-        Future.succeededFuture()
-                .compose(_ -> canary.apply(build(way)))
-                .onSuccess(_ -> feed(new UpkeepInput.Passed(way.epoch())))
-                .onFailure(
-                        failure -> feed(new UpkeepInput.NotPassed(way.epoch(), String.valueOf(failure.getMessage()))));
-    }
-
-    /** @throws CommandException if one of its nodes is gone */
-    private Pipeline build(Way way) {
-        var hops = new ArrayList<Pipeline.Hop>();
-        for (ModelManifest.Shard shard : known().cutAs(way.cut()).manifest().shards()) {
-            Result.Capabilities node = members.get(way.nodes().get(shard.index()));
-            if (node == null) {
-                throw new CommandException("a node that was given a shard is gone.");
-            }
-            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels(), node.activations()));
-        }
-        var built = new Pipeline(way.epoch(), hops);
-        Way taken = upkeep.accepting();
-        pipelines.keySet().removeIf(epoch -> taken == null || !epoch.equals(taken.epoch()));
-        pipelines.put(way.epoch(), built);
-        return built;
-    }
-
-    private void use(Way way, Standing planned) {
+    void announce(UpkeepEffect.Use use) {
         Model known = known();
-        Pipeline through = Objects.requireNonNull(pipelineOf(way));
+        Way way = use.way();
+        Standing planned = use.planned();
         LOG.info("ready: {} on {}", known.name(), way);
         reached(Milestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage");
         var stages = new ArrayList<Local.StageOf>();
@@ -528,11 +420,6 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
         }
         bus.tell(Addresses.SWARM_READY, new Local.SwarmReady(known.name(), stages, spares));
         groups.review();
-        if (generations.runThrough(known, through)) {
-            generations.tellPlaced(known); // Its listeners could not count on the pipeline before.
-        } else {
-            generations.resume(through);
-        }
     }
 
     private void reached(Milestone milestone, String text) {
@@ -540,6 +427,6 @@ final class UpkeepDriver implements Watch.Listener, Members.Listener, Audits.Lis
     }
 
     private Model known() {
-        return Objects.requireNonNull(model, "the model is not known yet");
+        return driver.knownModel();
     }
 }

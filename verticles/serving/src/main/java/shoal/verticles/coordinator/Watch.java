@@ -18,6 +18,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.MachineDriver;
@@ -56,6 +57,17 @@ final class Watch {
 
         /** A node knows of an epoch. */
         void heardOf(Epoch epoch);
+
+        /** Comes just before {@link #lost}, if the process is known to have ended. */
+        default void ended(NodeId node) {}
+
+        /** What a node is asked with each heartbeat; null for nothing. */
+        default Frame.@Nullable AskLease askLease(boolean answers) {
+            return null;
+        }
+
+        /** @param lease null from a node whose version has none */
+        default void reported(NodeId node, Frame.@Nullable Lease lease) {}
     }
 
     /**
@@ -120,7 +132,7 @@ final class Watch {
     void ended(NodeId node) {
         Watched known = watched.get(node);
         if (known != null && known.wire == null) {
-            known.driver.feed(new Liveness.Input.Ended());
+            known.ended();
         }
     }
 
@@ -182,8 +194,21 @@ final class Watch {
             if (open == null) {
                 open();
             } else {
-                open.send(new Frame.Beat(epoch.get(), number));
+                send(open, number);
             }
+        }
+
+        private void send(FrameStream to, int number) {
+            var beat = new Frame.Beat(epoch.get(), number);
+            Frame.AskLease ask = to.peer().has(Feature.TAKEOVER) ? listener.askLease(!lost) : null;
+            to.send(ask == null ? List.of(beat) : List.of(ask, beat));
+        }
+
+        void ended() {
+            if (!lost) {
+                listener.ended(contact.id());
+            }
+            driver.feed(new Liveness.Input.Ended());
         }
 
         private void open() {
@@ -206,7 +231,7 @@ final class Watch {
                         stream = opened;
                         opened.onClose(() -> stream = stream == opened ? null : stream);
                         opened.onFrame(frame -> heard(opened, frame));
-                        opened.send(new Frame.Beat(epoch.get(), 0));
+                        send(opened, 0);
                     });
         }
 
@@ -223,6 +248,10 @@ final class Watch {
             if (stopped) {
                 return;
             }
+            if (frame instanceof Frame.Lease lease) {
+                listener.reported(contact.id(), lease);
+                return;
+            }
             if (!(frame instanceof Frame.BeatBack back)) {
                 if (frame instanceof Frame.Refused) {
                     reopen(); // it may not be wholly up yet
@@ -237,6 +266,9 @@ final class Watch {
             availability = back.availability();
             driver.feed(new Liveness.Input.Heard(back.number()));
             lay(from, back.wirePort());
+            if (!from.peer().has(Feature.TAKEOVER)) {
+                listener.reported(contact.id(), null);
+            }
             if (changed && !stopped) {
                 listener.availability(contact.id(), availability);
             }
@@ -254,7 +286,7 @@ final class Watch {
                         wiring = false;
                         boolean refused = DialFailure.of(failure) == DialFailure.REFUSED;
                         if (broken && refused && !stopped) {
-                            driver.feed(new Liveness.Input.Ended());
+                            ended();
                         } else {
                             unreachablePort = port;
                             LOG.debug("no trip-wire to {}: {}", contact.id().toShortHex(), failure.getMessage());

@@ -5,6 +5,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.net.NetServerOptions;
 import io.vertx.core.net.NetSocket;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -18,6 +19,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
+import shoal.codec.serving.Leases;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -36,7 +38,7 @@ import shoal.verticles.peer.Peers;
  */
 public final class GuardVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(GuardVerticle.class);
-    private static final int MAX_WIRES = 64;
+    private static final int MAX_WIRES = 1024;
 
     private final Peers endpoint;
     private final CommandBus bus;
@@ -46,6 +48,7 @@ public final class GuardVerticle extends VerticleBase {
     private final Map<FrameStream, Integer> watchers = new HashMap<>();
 
     private final Set<NetSocket> wires = new HashSet<>();
+    private final Leases leases = new Leases();
     private Availability availability = Availability.WORKING;
     private Epoch newest = Epoch.FIRST;
     private int wirePort;
@@ -102,6 +105,7 @@ public final class GuardVerticle extends VerticleBase {
     // ---------------------------------------------------------------------------------------------- beats
 
     private void serve(FrameStream stream) {
+        var replies = new ArrayList<Frame>(); // A lease shares its datagram with the heartbeat that follows.
         stream.onFrame(frame -> {
             boolean fromAbove = mayWatch(stream.peer());
             switch (frame) {
@@ -109,11 +113,18 @@ public final class GuardVerticle extends VerticleBase {
                 when fromAbove -> {
                     newest = beat.epoch().compareTo(newest) > 0 ? beat.epoch() : newest;
                     watchers.put(stream, beat.number());
-                    answer(stream, beat.number());
+                    replies.add(new Frame.BeatBack(beat.number(), newest, availability, wirePort));
+                    stream.send(List.copyOf(replies));
+                    replies.clear();
+                }
+                case Frame.AskLease ask
+                when fromAbove -> {
+                    replies.clear();
+                    replies.add(leases.answer(stream.peer().id(), ask, System.nanoTime()));
                 }
                 case Frame.Relieved relieved when fromAbove -> relieved(relieved.epoch());
                 case Frame.Rest rest -> rest(stream, rest.rest());
-                case Frame.Beat _, Frame.Relieved _ ->
+                case Frame.Beat _, Frame.AskLease _, Frame.Relieved _ ->
                     stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may watch.");
                 default -> stream.refuse(ErrorCode.UNSUPPORTED, "beats are taken here, not " + frame.type());
             }

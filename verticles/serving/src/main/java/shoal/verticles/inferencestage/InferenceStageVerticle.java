@@ -30,6 +30,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
+import shoal.codec.serving.Terms;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -328,9 +329,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Drops the stages that a coordinator of an earlier term set up for this model. */
     private void dropOutranked(Command.ExecuteTask task) {
-        Predicate<Member> outranked =
-                member -> member.task().term().model().equals(task.term().model())
-                        && member.task().term().number() < task.term().number();
+        Predicate<Member> outranked = member -> Terms.isReplaced(member.task(), task);
         for (Member member : members.values()) {
             if (outranked.test(member)) {
                 lost(

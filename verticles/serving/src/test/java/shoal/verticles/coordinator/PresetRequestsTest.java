@@ -11,8 +11,8 @@ import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
 
 final class PresetRequestsTest {
-    private static final PresetRequests PRESET = new PresetRequests(
-            new ModelPreset(List.of(), "Serve.", List.of(), Map.of("num_predict", 9.0), List.of("User:"), ""));
+    private static final ModelPreset PRESET =
+            new ModelPreset(List.of(), "Serve.", List.of(), Map.of("num_predict", 9.0), List.of("User:"), "");
 
     private static Local.StartGeneration request(int maxTokens, String stop) {
         return new Local.StartGeneration(
@@ -26,16 +26,13 @@ final class PresetRequestsTest {
                 null,
                 false,
                 false,
-                "",
-                null,
-                false,
-                false,
+                new Local.Client("id", "", null, false, false, null),
                 null);
     }
 
     @Test
     void aRequestsOwnLimitAndStopTextsReplaceThePresets() {
-        assertEquals(request(9, "User:"), PRESET.complete(request(0, "")));
-        assertEquals(request(20, "."), PRESET.complete(request(20, ".")));
+        assertEquals(request(9, "User:"), Requests.withPreset(request(0, ""), PRESET));
+        assertEquals(request(20, "."), Requests.withPreset(request(20, "."), PRESET));
     }
 }

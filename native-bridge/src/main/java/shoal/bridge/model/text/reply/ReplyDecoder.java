@@ -34,6 +34,18 @@ public final class ReplyDecoder {
         this.parser = parser;
     }
 
+    private ReplyDecoder(Tokenizer tokenizer, List<String> stops) {
+        this.detokenizer = new Detokenizer(tokenizer, true);
+        this.markerTokens = Map.of();
+        this.stops = new StopTexts(stops);
+        this.parser = null;
+    }
+
+    /** As {@link #plain}, and control tokens show as their text. */
+    public static ReplyDecoder verbatim(Tokenizer tokenizer, List<String> stops) {
+        return new ReplyDecoder(tokenizer, stops);
+    }
+
     /** For the completion of a text, which has neither thoughts nor calls. */
     public static ReplyDecoder plain(Tokenizer tokenizer, List<String> stops) {
         return new ReplyDecoder(tokenizer, Map.of(), stops, null);

@@ -24,7 +24,7 @@ public record AnthropicRoutes(ModelRouter models, Generator generator) {
         Predicate<String> meansOwn = name -> name.startsWith("claude-");
         var form = new AnswerForm("msg_", Framing.NAMED_EVENTS, MessageAnswer::new, null);
         router.post("/v1/messages")
-                .handler(models.to(
+                .handler(models.owning(
                         generator.route((body, warnings) ->
                                 new Translation(GenerationRequest.chat(MessageRequest.toChat(body), warnings), form)),
                         meansOwn));

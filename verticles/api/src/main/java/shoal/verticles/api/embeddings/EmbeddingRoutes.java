@@ -2,6 +2,7 @@ package shoal.verticles.api.embeddings;
 
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
+import io.vertx.core.Promise;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
@@ -13,14 +14,13 @@ import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.bus.Addresses;
-import shoal.verticles.bus.CommandBus;
+import shoal.verticles.api.routing.OwnedAnswer;
 import shoal.verticles.bus.Local;
 import shoal.verticles.trace.Span;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Gives requests for vectors and scores to this process's coordinator. */
-public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bodies, ApiMetrics metrics) {
+/** Gives requests for vectors and scores to their model's coordinator. */
+public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics metrics) {
     /** What a route needs of a model. */
     private enum Need {
         EMBEDDING("embedding", "embedding model", "hf.co/sentence-transformers/all-MiniLM-L6-v2"),
@@ -49,7 +49,7 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
     }
 
     private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
-        return models.to((request, body, model) -> {
+        return models.owning((request, body, model) -> {
             if (!need.isMetBy(model)) {
                 return models.all().compose(served -> Future.failedFuture(unfit(model, need, served)));
             }
@@ -79,7 +79,7 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                 .set("gen_ai.operation.name", operation)
                 .set("gen_ai.provider.name", "shoal")
                 .set("gen_ai.request.model", model.name());
-        return compute(request, call)
+        return compute(request, model, call)
                 .onSuccess(result ->
                         span.set("gen_ai.usage.input_tokens", result.tokens()).end())
                 .onFailure(failure -> span.fail(
@@ -87,22 +87,29 @@ public record EmbeddingRoutes(CommandBus bus, ModelRouter models, JsonBodies bod
                         .end());
     }
 
-    private Future<Local.Embedded> compute(RoutingContext request, EmbeddingCall call) {
+    private Future<Local.Embedded> compute(RoutingContext request, ModelCard model, EmbeddingCall call) {
         if (call.request().inputs().isEmpty()) {
             return Future.succeededFuture(new Local.Embedded(List.of(), 0));
         }
         if (request.response().closed()) {
             throw ApiException.refused("the client has left");
         }
-        request.response()
-                .closeHandler(_ -> bus.tell(
-                        Addresses.CANCEL_GENERATION,
-                        new Local.CancelGeneration(call.request().id())));
-        return bus.ask(Addresses.EMBED, call.request()).map(answer -> switch (answer) {
-            case Local.Embedded result -> result;
-            case Local.PromptTooLong overflow -> throw ApiException.tooLong(call.field(), overflow, false);
-            case Local.GenerationNews.Broken broken -> throw explain(broken);
+        Promise<Local.Embedded> result = Promise.promise();
+        OwnedAnswer answer = models.own(request, model, call.request(), news -> {
+            switch (news) {
+                case Local.Embedded vectors -> result.tryComplete(vectors);
+                case Local.PromptTooLong overflow ->
+                    result.tryFail(ApiException.tooLong(call.field(), overflow, false));
+                case Local.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
+                case Local.GenerationNews.Broken broken -> result.tryFail(explain(broken));
+                default -> {}
+            }
         });
+        request.response().closeHandler(_ -> {
+            answer.cancel();
+            result.tryFail(ApiException.refused("the client has left"));
+        });
+        return result.future();
     }
 
     private static ApiException explain(Local.GenerationNews.Broken broken) {

@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
-import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.Warnings;
@@ -97,10 +96,9 @@ public record GenerationRequest(
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */
-    Local.StartGeneration start(
-            int choice, String id, String user, @Nullable String form, boolean receipt, @Nullable TraceContext trace) {
+    Local.StartGeneration start(int choice, Local.Client client) {
         return new Local.StartGeneration(
-                id,
+                client.answer(),
                 prompts.get(choice),
                 maxTokens,
                 sampling.withSeed(sampling.seed() + choice % samplesPerPrompt),
@@ -110,11 +108,24 @@ public record GenerationRequest(
                 truncation,
                 logProbabilities,
                 scorePrompt,
-                user,
-                form,
-                stream,
-                receipt,
-                trace);
+                client,
+                null);
+    }
+
+    /** The request that a journal has. */
+    static GenerationRequest of(Frame.JournalBegun begun) {
+        return new GenerationRequest(
+                List.of(new Local.Prompt.Journalled(begun)),
+                1,
+                begun.maxTokens(),
+                begun.sampling(),
+                SamplingValues.NONE,
+                begun.stop(),
+                Local.EndTokens.OWN,
+                null,
+                true,
+                begun.chances(),
+                false);
     }
 
     /**

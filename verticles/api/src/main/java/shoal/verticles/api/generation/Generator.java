@@ -4,15 +4,21 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.Fields;
 import shoal.verticles.api.http.JsonBodies;
+import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
+import shoal.verticles.api.routing.ModelCard;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -21,12 +27,15 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Runs translated requests on this process's coordinator. One event loop. */
+/** Runs translated requests, and lets clients fetch the rest of a resumable one. One event loop. */
 public final class Generator {
     private final Run.Shared shared;
+    private final CommandBus bus;
     private final JsonBodies bodies;
     private final ModelRouter models;
-    private String waitingReason = "";
+
+    /** The answers that are being taken out of the journal. */
+    private final Map<String, Future<Boolean>> adoptions = new HashMap<>();
 
     public Generator(
             Vertx vertx,
@@ -35,10 +44,10 @@ public final class Generator {
             ModelRouter models,
             ApiMetrics metrics,
             Duration keepAlive) {
-        shared = new Run.Shared(vertx, bus, new KeptStreams(vertx), metrics, keepAlive);
+        shared = new Run.Shared(vertx, models, new KeptStreams(vertx), metrics, keepAlive);
+        this.bus = bus;
         this.bodies = bodies;
         this.models = models;
-        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
     }
 
     /** @param translator runs on a worker */
@@ -47,28 +56,25 @@ public final class Generator {
             boolean receipt = Fields.flag(body, "receipt");
             return bodies.checked(request, body)
                     .compose(warnings -> bodies.onWorker(() -> translator.apply(model.withDefaults(body), warnings))
-                            .compose(wanted -> generate(request, wanted, warnings, receipt)));
+                            .compose(wanted -> generate(request, model, wanted, warnings, receipt)));
         };
     }
 
-    private Future<Void> generate(RoutingContext request, Translation wanted, Warnings warnings, boolean receipt) {
+    private Future<Void> generate(
+            RoutingContext request, ModelCard model, Translation wanted, Warnings warnings, boolean receipt) {
         if (request.response().closed()) {
             return Future.succeededFuture(); // The client left before its request was read.
-        }
-        boolean streamed = wanted.request().stream();
-        if (!waitingReason.isEmpty() && !(streamed && wanted.form().framing() != Framing.JSON_LINES)) {
-            throw ApiException.notReady(waitingReason); // Only a comment can say why an answer waits.
         }
         var run = new Run(
                 shared,
                 wanted.form().idPrefix() + UUID.randomUUID(),
                 System.currentTimeMillis() / 1000,
-                wanted.form(),
-                streamed,
+                model,
+                wanted,
                 warnings,
                 request);
         request.response().closeHandler(_ -> run.leave());
-        return run.start(wanted.request(), models.user(request), receipt).onSuccess(_ -> run.waits(waitingReason));
+        return run.start(models.user(request), receipt, RequestSpans.context(request));
     }
 
     /** As {@link JsonBodies#checked}. */
@@ -78,37 +84,26 @@ public final class Generator {
 
     /** @param reader runs on a worker */
     public Future<Local.Tokenized> tokenize(Callable<Local.Tokenize> reader) {
-        return bodies.onWorker(reader).compose(wish -> shared.bus().ask(Addresses.TOKENIZE, wish));
+        return bodies.onWorker(reader).compose(wish -> bus.ask(Addresses.TOKENIZE, wish));
     }
 
-    /** Takes over the streams of a lost coordinator. @param forms reads an {@link AnswerForm#journal} */
-    public void inheritStreams(Function<JsonNode, AnswerForm> forms) {
-        shared.bus().answerLocally(Addresses.GENERATION_INHERITED, taken -> {
-            JsonNode journal = JsonMapper.shared().readTree(taken.form());
-            new Run(
-                            shared,
-                            taken.id(),
-                            journal.path("created").asLong(0),
-                            forms.apply(journal),
-                            true,
-                            new Warnings(),
-                            null)
-                    .inherit(taken.accepted());
-            shared.streams().nobodyHears(taken.id());
-            return Future.succeededFuture(true);
-        });
-    }
-
-    /** Goes on with a stream, whichever coordinator has it. During a failover the client is told to ask again. */
-    public void resume(RoutingContext request) {
+    /**
+     * Goes on with a stream: one of this machine, one that the leader's journal has, or one of another coordinator's machine. During a
+     * failover the client is told to ask again.
+     *
+     * @param forms reads an {@link AnswerForm#journal}
+     */
+    public void resume(RoutingContext request, Function<JsonNode, AnswerForm> forms) {
         KeptStreams streams = shared.streams();
         String id = request.pathParam("id");
         if (streams.has(id)) {
             streams.resume(request);
             return;
         }
-        models.forwardToAny(request)
-                .compose(found -> found
+        Future<Boolean> adopted = adoptions.computeIfAbsent(id, _ -> adopt(request, id, forms));
+        adopted.onComplete(_ -> adoptions.remove(id))
+                .compose(here -> here ? Future.succeededFuture(false) : models.forwardToAny(request))
+                .compose(forwarded -> forwarded
                         ? Future.succeededFuture()
                         : models.swarm().map(state -> {
                             if (!state.ready() && !streams.has(id)) {
@@ -118,5 +113,35 @@ public final class Generator {
                             return state;
                         }))
                 .onFailure(request::fail);
+    }
+
+    /** Makes this machine the owner of an answer that its coordinator has in the journal, and completes with whether it has. */
+    private Future<Boolean> adopt(RoutingContext request, String id, Function<JsonNode, AnswerForm> forms) {
+        return models.swarm()
+                .compose(state -> !state.accepting()
+                        ? Future.succeededFuture(false)
+                        : bus.ask(Addresses.JOURNAL, new Local.AskJournal(id)).compose(found -> {
+                            if (!(found.begun() instanceof Frame.JournalBegun begun)) {
+                                return Future.succeededFuture(false);
+                            }
+                            JsonNode form = JsonMapper.shared().readTree(begun.form());
+                            var wanted = new Translation(GenerationRequest.of(begun), forms.apply(form));
+                            return models.find(request, "")
+                                    .compose(model -> new Run(
+                                                    shared,
+                                                    id,
+                                                    form.path("created").asLong(0),
+                                                    model,
+                                                    wanted,
+                                                    new Warnings(),
+                                                    null)
+                                            .start(
+                                                    begun.user(),
+                                                    false,
+                                                    TraceContext.parse(form.path(TraceContext.HEADER)
+                                                            .asString(""))))
+                                    .onSuccess(_ -> shared.streams().nobodyHears(id))
+                                    .map(true);
+                        }));
     }
 }

@@ -3,13 +3,15 @@ package shoal.verticles.api.generation;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
-import io.vertx.core.eventbus.MessageConsumer;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.serving.RequestFeature;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
@@ -17,35 +19,45 @@ import shoal.verticles.api.http.KeepAlive;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.Warnings;
-import shoal.verticles.bus.Addresses;
-import shoal.verticles.bus.CommandBus;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.OwnedAnswer;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
 
 /** One request, from the start of its generations to the last byte of the answer. One event loop. */
 final class Run {
     /** What all runs share. */
-    record Shared(Vertx vertx, CommandBus bus, KeptStreams streams, ApiMetrics metrics, Duration keepAlive) {}
+    record Shared(Vertx vertx, ModelRouter models, KeptStreams streams, ApiMetrics metrics, Duration keepAlive) {}
 
     private final Shared shared;
     private final String id;
     private final long createdSeconds;
+    private final ModelCard model;
+    private final GenerationRequest wanted;
     private final AnswerForm form;
     private final boolean streamed;
     private final Warnings warnings;
-    /** Null for an answer that another coordinator began. */
+
+    /** Null for an answer that another machine began. */
     private final @Nullable RoutingContext request;
 
     private final EventLog log;
+    private final Promise<Void> started = Promise.promise();
+    private final List<OwnedAnswer> generations = new ArrayList<>();
     private final List<Choice> choices = new ArrayList<>();
     private final AnswerReceipts receipts;
-    private final List<MessageConsumer<?>> consumers = new ArrayList<>();
     private final List<Runnable> earlyNews = new ArrayList<>();
+    private IntFunction<Local.Client> clients = _ -> {
+        throw new IllegalStateException("it has not started");
+    };
     private @Nullable Answer answer;
     private @Nullable KeepAlive keepAlive;
     private int endedChoices;
-    private boolean wantsReceipts;
-    private boolean lacksNodes;
+
+    /** Why no answer can go on until a node joins; else empty. */
+    private String waitingReason = "";
+
     private boolean hasSent;
     private boolean over;
 
@@ -53,94 +65,56 @@ final class Run {
             Shared shared,
             String id,
             long createdSeconds,
-            AnswerForm form,
-            boolean streamed,
+            ModelCard model,
+            Translation translation,
             Warnings warnings,
             @Nullable RoutingContext request) {
         this.shared = shared;
         this.id = id;
         this.createdSeconds = createdSeconds;
-        this.form = form;
-        this.streamed = streamed;
+        this.model = model;
         this.warnings = warnings;
         this.request = request;
+        wanted = translation.request();
+        form = translation.form();
+        streamed = wanted.stream();
         log = new EventLog(form.framing());
         receipts = new AnswerReceipts(log::add);
-        consumers.add(shared.bus().listen(Addresses.WAITING, news -> waits(news.reason())));
         shared.metrics().begun();
     }
 
     /** Starts the generations in turn. The answer begins when all are accepted, so that a stream too gets a refusal's status code. */
-    Future<Void> start(GenerationRequest wanted, String user, boolean receipt) {
-        wantsReceipts = receipt;
-        Promise<Void> started = Promise.promise();
-        startNext(wanted, user, started);
+    Future<Void> start(String user, boolean receipt, @Nullable TraceContext trace) {
+        String journal = journal(trace);
+        clients = index -> new Local.Client(generation(index), user, journal, streamed, receipt, trace);
+        startNext();
         return started.future().onFailure(_ -> cancel());
     }
 
-    private void startNext(GenerationRequest wanted, String user, Promise<Void> started) {
+    private void startNext() {
         int index = choices.size();
-        if (over || index == wanted.prompts().size()) {
-            if (over) {
-                cancel();
-            } else {
-                begin();
-            }
+        if (index == wanted.prompts().size()) {
+            begin();
             started.complete();
-            return;
+        } else {
+            generations.add(shared.models()
+                    .own(request, model, wanted.start(index, clients.apply(index)), news -> heard(index, news)));
         }
-        TraceContext trace = request == null ? null : RequestSpans.context(request);
-        // The order in which several choices interleave cannot be replayed.
-        String journal = wanted.prompts().size() > 1 ? null : journal(trace);
-        listen(index);
-        shared.bus()
-                .ask(
-                        Addresses.START_GENERATION,
-                        wanted.start(index, generation(index), user, journal, wantsReceipts, trace))
-                .onFailure(started::fail)
-                .onSuccess(reply -> {
-                    switch (reply) {
-                        case Local.GenerationNews.Broken refusal -> started.fail(failure(refusal));
-                        case Local.PromptTooLong overflow ->
-                            started.fail(ApiException.tooLong(
-                                    wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
-                                    overflow,
-                                    wanted.truncation() != null));
-                        case Local.GenerationAccepted accepted -> {
-                            accepted(accepted);
-                            startNext(wanted, user, started);
-                        }
-                    }
-                });
     }
 
-    /** What a standby needs to resume the answer, in the same trace. Returns null for an answer that cannot be resumed. */
+    /** What another machine needs to write the answer, in the same trace. Returns null for an answer that none will be asked for. */
     private @Nullable String journal(@Nullable TraceContext trace) {
-        if (form.journal() == null) {
+        if (form.journal() == null
+                || wanted.prompts().size() > 1
+                        && !RequestFeature.combine(RequestFeature.SEVERAL_CHOICES, RequestFeature.RESUMABLE)) {
             return null;
         }
         ObjectNode journal = form.journal().deepCopy().put("created", createdSeconds);
         return (trace == null ? journal : journal.put(TraceContext.HEADER, trace.traceparent())).toString();
     }
 
-    void inherit(Local.GenerationAccepted accepted) {
-        listen(0);
-        accepted(accepted);
-        begin();
-    }
-
     private String generation(int index) {
         return index == 0 ? id : id + "-" + index;
-    }
-
-    private void listen(int index) {
-        consumers.add(shared.bus().listen(Addresses.generation(generation(index)), news -> heard(index, news)));
-    }
-
-    private void accepted(Local.GenerationAccepted accepted) {
-        accepted.warnings().forEach(warnings::add);
-        shared.metrics().prompt(accepted.promptTokens());
-        choices.add(new Choice(choices.size(), generation(choices.size()), accepted));
     }
 
     private void begin() {
@@ -161,12 +135,15 @@ final class Run {
             log.hear(request.response(), -1);
         }
         begun.begin();
+        if (!waitingReason.isEmpty()) {
+            log.comment(waitingReason);
+        }
         earlyNews.forEach(Runnable::run);
         earlyNews.clear();
     }
 
     private void idle() {
-        if (lacksNodes) {
+        if (!waitingReason.isEmpty()) {
             return; // This wait may never end, so the client's own timeout decides.
         }
         if (streamed) {
@@ -177,52 +154,74 @@ final class Run {
         }
     }
 
-    void waits(String reason) {
-        lacksNodes = !reason.isEmpty();
-        if (lacksNodes) {
+    private void waits(String reason) {
+        // Only a comment can say why an answer waits.
+        if (!reason.isEmpty() && answer == null && (!streamed || form.framing() == Framing.JSON_LINES)) {
+            started.tryFail(ApiException.notReady(reason));
+        } else if (!reason.isEmpty() && !reason.equals(waitingReason)) {
             log.comment(reason);
         }
+        waitingReason = reason;
     }
 
-    private static ApiException failure(Local.GenerationNews.Broken broken) {
-        return switch (broken.code()) {
-            case BUSY -> ApiException.of(429, "rate_limit_exceeded", broken.message());
-            case UNSUPPORTED -> ApiException.refused(broken.message()); // Clients would repeat a request after a 502.
-            default -> ApiException.of(502, "server_error", broken.message());
+    private ApiException failure(int index, Local refusal) {
+        return switch (refusal) {
+            case Local.PromptTooLong overflow ->
+                ApiException.tooLong(
+                        wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
+                        overflow,
+                        wanted.truncation() != null);
+            case Local.BadRequest(String why) -> ApiException.refused(why);
+            case Local.GenerationNews.Broken(ErrorCode code, String why) ->
+                switch (code) {
+                    case BUSY -> ApiException.of(429, "rate_limit_exceeded", why);
+                    case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
+                    case NOT_READY -> ApiException.notReady(why);
+                    default -> ApiException.of(502, "server_error", why);
+                };
+            default -> ApiException.of(502, "server_error", "the coordinator has answered another question");
         };
     }
 
-    private void heard(int index, Local.GenerationNews news) {
-        Answer current = answer;
+    private void heard(int index, Local news) {
         if (over) {
             return;
         }
-        if (current == null) {
+        if (news instanceof Local.Waiting waiting) {
+            waits(waiting.reason());
+        } else if (news instanceof Local.GenerationAccepted accepted) {
+            accepted.warnings().forEach(warnings::add);
+            choices.add(new Choice(index, generation(index), accepted));
+            startNext();
+        } else if (index == choices.size()) {
+            started.tryFail(failure(index, news));
+        } else if (answer == null) {
             earlyNews.add(() -> heard(index, news));
-            return;
+        } else {
+            write(answer, choices.get(index), news);
         }
-        Choice choice = choices.get(index);
+    }
+
+    private void write(Answer current, Choice choice, Local news) {
         switch (news) {
             case Local.GenerationNews.PromptScored scores -> choice.scored(scores);
             case Local.GenerationNews.Piece piece -> {
-                shared.metrics().token();
                 if (!piece.chances().isEmpty()) {
                     current.weighed(piece.chances());
                 }
                 choice.add(piece, current);
                 if (current.hasEnough()) {
-                    shared.bus().tell(Addresses.FINISH_GENERATION, new Local.FinishGeneration(generation(index)));
+                    generations.get(choice.index()).finish();
                 }
             }
             case Local.GenerationNews.Ended ended -> {
-                shared.metrics().generated(ended.tokens(), ended.firstTokenMicros(), ended.totalMicros());
-                receipts.ended(index, ended.receipt(), endedChoices + 1 == choices.size());
+                receipts.ended(choice.index(), ended.receipt(), endedChoices + 1 == choices.size());
                 choice.end(ended, current);
                 if (++endedChoices == choices.size()) {
                     finish(receipts.finish(current.finish()));
                 }
             }
-            case Local.GenerationNews.Broken broken -> fail(current, failure(broken));
+            default -> fail(current, failure(choice.index(), news));
         }
     }
 
@@ -262,15 +261,14 @@ final class Run {
 
     private void cancel() {
         end();
-        choices.forEach(choice ->
-                shared.bus().tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(generation(choice.index()))));
+        generations.forEach(OwnedAnswer::cancel);
+        started.tryComplete();
     }
 
     private void end() {
         if (!over) {
             over = true;
             shared.metrics().over();
-            consumers.forEach(MessageConsumer::unregister);
             if (keepAlive != null) {
                 keepAlive.stop();
             }

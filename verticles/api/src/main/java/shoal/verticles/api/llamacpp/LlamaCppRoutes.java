@@ -21,7 +21,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** Answers {@code /infill}, {@code /tokenize}, {@code /detokenize} and {@code /props}. @param slots how many requests run at a time */
 public record LlamaCppRoutes(ModelRouter models, Generator generator, int slots) {
     public void mount(Router router) {
-        router.post("/infill").handler(models.to(generator.route((body, _) -> InfillRequest.translate(body))));
+        router.post("/infill").handler(models.owning(generator.route((body, _) -> InfillRequest.translate(body))));
         router.post("/tokenize").handler(models.to(this::tokenize));
         router.post("/detokenize").handler(models.to(this::detokenize));
         router.get("/props")

@@ -36,8 +36,8 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
                         bodies.read(request)
                                 .compose(body -> models.find(request, shownName(body)))
                                 .map(OllamaModels::show)));
-        router.post("/api/chat").handler(models.to(this::chat));
-        router.post("/api/generate").handler(models.to(this::generate));
+        router.post("/api/chat").handler(models.owning(this::chat));
+        router.post("/api/generate").handler(models.owning(this::generate));
     }
 
     /** Ollama's users send bodies by {@code curl -d}, without a content type. A web page cannot leave out its Origin. */
@@ -64,7 +64,7 @@ public record OllamaRoutes(ModelRouter models, Generator generator, JsonBodies b
         if (!hasPrompt && !GapFields.hasSuffix(body)) {
             return loaded(request, model, false);
         }
-        boolean raw = flag(body, "raw") || model.facts().chatTemplate().isEmpty();
+        boolean raw = flag(body, "raw") || !model.chats();
         return generator
                 .route((given, warnings) -> OllamaRequest.generate(given, raw, warnings))
                 .answer(request, body, model);

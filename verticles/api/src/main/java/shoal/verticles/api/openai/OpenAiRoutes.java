@@ -12,22 +12,21 @@ import tools.jackson.databind.node.ObjectNode;
 public record OpenAiRoutes(ModelRouter models, Generator generator) {
     public void mount(Router router) {
         var store = new ResponseStore(ResponseStore.CAPACITY);
-        router.post("/v1/chat/completions").handler(models.to(generator.route(CompletionRequest::chat)));
+        router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
         router.post("/v1/completions")
-                .handler(models.to(generator.route((body, _) -> CompletionRequest.completion(body))));
+                .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
         var sharing = new ResponseSharing(store, models);
         ModelRouter.Route respond =
                 generator.route((body, warnings) -> new ResponseRequest(body, store, warnings).translate());
         router.post("/v1/responses")
-                .handler(models.to((request, body, model) ->
+                .handler(models.owning((request, body, model) ->
                         sharing.fetch(body).compose(_ -> respond.answer(request, body, model))));
         router.get(ResponseSharing.PATH + ":id").handler(sharing::tell);
         router.get("/v1/models").handler(this::listModels);
         router.get("/v1/models/:id").handler(this::showModel);
         router.getWithRegex("/v1/models/(?<id>.+)")
                 .handler(this::showModel); // Not every client encodes the slashes of a name.
-        router.get("/v1/shoal/streams/:id").handler(generator::resume);
-        generator.inheritStreams(CompletionRequest::inherited);
+        router.get("/v1/shoal/streams/:id").handler(request -> generator.resume(request, CompletionRequest::inherited));
     }
 
     private void showModel(RoutingContext request) {
@@ -37,10 +36,14 @@ public record OpenAiRoutes(ModelRouter models, Generator generator) {
     }
 
     private void listModels(RoutingContext request) {
-        models.all(request).onFailure(request::fail).onSuccess(cards -> {
-            ObjectNode list = Replies.object().put("object", "list");
-            list.putArray("data").addAll(cards.stream().map(ModelCard::toJson).toList());
-            Replies.write(request, 200, list);
-        });
+        models.all(request)
+                .compose(cards -> {
+                    ObjectNode list = Replies.object().put("object", "list");
+                    list.putArray("data")
+                            .addAll(cards.stream().map(ModelCard::toJson).toList());
+                    return models.introduce(request, list);
+                })
+                .onFailure(request::fail)
+                .onSuccess(list -> Replies.write(request, 200, list));
     }
 }

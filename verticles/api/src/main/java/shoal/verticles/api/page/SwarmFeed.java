@@ -89,13 +89,15 @@ public final class SwarmFeed {
             return;
         }
         bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
-                .onSuccess(state -> {
-                    if (state.ready()
-                            && !state.accepting()) { // This is a gateway. Its viewers come again, and are forwarded.
+                .compose(state -> models.overview(false).map(swarm -> {
+                    if (swarm.ready()
+                            && !state
+                                    .accepting()) { // Another machine leads. The viewers come again, and are forwarded.
                         viewers.stream().filter(viewer -> !viewer.closed()).forEach(HttpServerResponse::end);
                         viewers.clear();
                     }
-                })
+                    return state;
+                }))
                 .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> event(picture, state, work)))
                 .onSuccess(event -> viewers.stream()
                         // Each event tells the whole state, so a slow viewer can skip some.

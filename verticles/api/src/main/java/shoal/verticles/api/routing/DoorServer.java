@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.UUID;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.ErrorCode;
@@ -22,14 +23,16 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /**
- * Takes requests that other coordinators of the cluster hand on, and puts them to this one's own HTTP server: what is checked there is
- * checked for them too. One event loop.
+ * Takes what other machines of the cluster hand on. A job goes to this process's coordinator. An HTTP request goes to its HTTP server, so
+ * that what is checked there is checked for it too. One event loop.
  */
 public final class DoorServer {
     /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */
@@ -44,6 +47,8 @@ public final class DoorServer {
     private final Profile profile;
     private final @Nullable String key;
     private final IntSupplier port;
+    private final OwnCoordinator own;
+    private final ApiMetrics metrics;
     private final HttpClient client;
     private final String word;
 
@@ -51,7 +56,16 @@ public final class DoorServer {
      * @param key of the own HTTP server, null for none
      * @param port of it, once it listens
      */
-    public DoorServer(Vertx vertx, Peers endpoint, Profile profile, @Nullable String key, IntSupplier port) {
+    public DoorServer(
+            Vertx vertx,
+            Peers endpoint,
+            Profile profile,
+            @Nullable String key,
+            IntSupplier port,
+            OwnCoordinator own,
+            ApiMetrics metrics) {
+        this.own = own;
+        this.metrics = metrics;
         this.endpoint = endpoint;
         this.profile = profile;
         this.key = key;
@@ -88,14 +102,16 @@ public final class DoorServer {
     private void serve(FrameStream stream) {
         Profile.Cluster cluster = profile.cluster();
         var inner = new Inner(stream);
+        var job = new OwnedElsewhere(stream);
         stream.onFrame(frame -> {
             switch (frame) {
                 case Frame.DoorTrace(TraceContext parent) -> inner.trace = parent;
+                case Frame.DoorAsk _, Frame.DoorMessage _
+                when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
+                    stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
+                case Frame.DoorMessage _ -> job.take(frame);
                 case Frame.DoorAsk ask -> {
-                    if (!stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer())) {
-                        stream.refuse(
-                                ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
-                    } else if (!isTaken(ask)) {
+                    if (!isTaken(ask)) {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
                     } else {
@@ -124,6 +140,65 @@ public final class DoorServer {
                 && ask.user().chars().allMatch(c -> c > ' ' && c < 127);
     }
 
+    /** The fair queue counts a member as one user, whichever client it names. */
+    private String user(PeerConnection peer, String named) {
+        return peer.isCoordinatorOf(profile.cluster().name())
+                ? named
+                : peer.id().toShortHex();
+    }
+
+    /** One job of a machine that owns its client's answer. */
+    private final class OwnedElsewhere {
+        private final FrameStream stream;
+        private boolean hasBegun;
+        private boolean gone;
+        private @Nullable Attempt attempt;
+
+        OwnedElsewhere(FrameStream stream) {
+            this.stream = stream;
+        }
+
+        /** The first message is the job, and each further one the wish to finish it. */
+        void take(Frame frame) {
+            if (attempt != null) {
+                attempt.finish();
+            } else if (!hasBegun) {
+                hasBegun = true;
+                metrics.begun();
+                stream.onClose(() -> {
+                    gone = true;
+                    metrics.over();
+                    if (attempt != null) {
+                        attempt.stop();
+                    }
+                });
+                endpoint.vertx()
+                        .executeBlocking(
+                                () -> (Local.Job) DoorMessages.read(
+                                        frame, UUID.randomUUID().toString()),
+                                false)
+                        .onFailure(malformed ->
+                                stream.refuse(ErrorCode.MALFORMED, "that is no job: " + malformed.getMessage()))
+                        .onSuccess(this::start);
+            }
+        }
+
+        private void start(Local.Job job) {
+            if (!gone) {
+                attempt = own.start(
+                        job instanceof Local.StartGeneration text
+                                ? text.by(user(stream.peer(), text.client().user()))
+                                : job,
+                        news -> {
+                            stream.send(DoorMessages.write(news));
+                            if (OwnCoordinator.isLast(news)) {
+                                stream.end();
+                            }
+                        });
+            }
+        }
+    }
+
     /** One request to the own HTTP server. */
     private final class Inner {
         private final FrameStream stream;
@@ -149,7 +224,7 @@ public final class DoorServer {
                     .setPort(port.getAsInt())
                     .setMethod(HttpMethod.valueOf(ask.method()))
                     .setURI(ask.path())
-                    .putHeader(HEADER, word + " " + user(ask));
+                    .putHeader(HEADER, word + " " + user(stream.peer(), ask.user()));
             if (!stream.peer().right().includes(Right.COORDINATE)) {
                 options.putHeader(ASKS_ONLY, "1");
             }
@@ -179,14 +254,6 @@ public final class DoorServer {
                     .compose(open -> open.send(Buffer.buffer(body)))
                     .onFailure(failure -> refuse(String.valueOf(failure.getMessage())))
                     .onSuccess(this::answer);
-        }
-
-        /** The fair queue counts a member as one user, whichever client it names. */
-        private String user(Frame.DoorAsk ask) {
-            PeerConnection peer = stream.peer();
-            return peer.isCoordinatorOf(profile.cluster().name())
-                    ? ask.user()
-                    : peer.id().toShortHex();
         }
 
         private String host() {

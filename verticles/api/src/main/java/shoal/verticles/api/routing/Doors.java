@@ -6,47 +6,52 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.DhtKeys;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProviderRecord;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Coordinators;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The other coordinators' HTTP servers: which models they serve, and the way to them, so that one address is enough for a client. A
- * request is handed on by QUIC as it is, and the answer comes back byte by byte. One event loop.
+ * The cluster's other coordinators: which models they have, which of them leads, and the way to them, so that one address is enough for a
+ * client. One event loop.
  */
 public final class Doors {
     static final Comparator<Served> READY_FIRST =
-            Comparator.comparing(each -> !each.card().accepting());
+            Comparator.comparing((Served each) -> !each.card().accepting()).thenComparing(each -> !each.leads());
 
     private static final Logger LOG = LoggerFactory.getLogger(Doors.class);
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -57,6 +62,9 @@ public final class Doors {
     private static final long REST_NANOS = Duration.ofSeconds(3).toNanos();
 
     private static final Duration LOOKUP_PATIENCE = Duration.ofMillis(500);
+    /** A coordinator that has just died or fallen asleep is not awaited for longer, if others have answered for all models. */
+    private static final Duration STRAGGLER_PATIENCE = Duration.ofMillis(300);
+
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
     private static final Duration TAKE_OVER = Duration.ofSeconds(20);
 
@@ -67,7 +75,9 @@ public final class Doors {
     private final Peers endpoint;
     private final CommandBus bus;
     private final Profile profile;
+    private final boolean coordinates;
     private final Map<NodeId, Long> silentSince = new LinkedHashMap<>();
+    private final Map<NodeId, Future<Frame.OnDuty>> duties = new HashMap<>();
     private List<Served> known = List.of();
     private List<Contact> listed = List.of();
     private long takeOverUntilNanos = System.nanoTime();
@@ -75,10 +85,19 @@ public final class Doors {
     private boolean oneSearches;
     private @Nullable Future<List<Served>> looking;
 
-    /** A model that another coordinator serves. */
-    record Served(ModelCard card, Contact coordinator) {}
+    /**
+     * A model that another coordinator has.
+     *
+     * @param machine its name in the roster, or empty
+     * @param trouble why it is not ready, or empty
+     * @param takesJobs whether its version lets other machines own their answers
+     */
+    record Served(
+            ModelCard card, Contact coordinator, String machine, boolean leads, String trouble, boolean takesJobs) {}
 
-    public Doors(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile) {
+    /** @param coordinates whether this process has a coordinator */
+    public Doors(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, boolean coordinates) {
+        this.coordinates = coordinates;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -119,13 +138,123 @@ public final class Doors {
         return System.nanoTime() - takeOverUntilNanos < 0;
     }
 
-    /** Whether a coordinator that might serve this model has not answered yet, for a request that has waited since then. */
-    boolean awaitsAnswer(String model, long sinceNanos) {
-        return !silentSince.isEmpty()
-                && System.nanoTime() - sinceNanos < TAKE_OVER.toNanos()
-                && known.stream()
-                        .noneMatch(each ->
-                                each.card().file().equals(model) && each.card().accepting());
+    boolean isOwn(NodeId coordinator) {
+        return coordinator.equals(endpoint.nodeId());
+    }
+
+    Vertx vertx() {
+        return vertx;
+    }
+
+    NodeId own() {
+        return endpoint.nodeId();
+    }
+
+    /** The coordinators that were last known, this process's among them. */
+    List<NodeId> coordinators() {
+        return Stream.concat(
+                        Stream.ofNullable(coordinates ? own() : null),
+                        listed.stream().map(Contact::id))
+                .toList();
+    }
+
+    /** The same with those that are connected now. A lookup goes on in the background. */
+    Future<List<NodeId>> discover() {
+        models();
+        return connected()
+                .map(all -> Stream.concat(coordinators().stream(), all.stream().map(Contact::id))
+                        .distinct()
+                        .toList());
+    }
+
+    private Future<List<Contact>> connected() {
+        return endpoint.connected()
+                .map(peers -> peers.stream()
+                        .filter(peer -> peer.isCoordinatorOf(profile.cluster().name())
+                                && peer.isReachable()
+                                && profile.coordinator().trusts(peer.id()))
+                        .map(PeerConnection::contact)
+                        .toList());
+    }
+
+    /** Asks a coordinator what it does. All who ask meanwhile share the question. */
+    Future<Frame.OnDuty> duty(NodeId coordinator) {
+        Future<Frame.OnDuty> asked = duties.get(coordinator);
+        if (asked == null) {
+            asked = isOwn(coordinator)
+                    ? bus.ask(Addresses.DUTY, new Frame.AskDuty())
+                    : endpoint.connect(coordinator)
+                            .compose(peer -> peer.has(Feature.TAKEOVER)
+                                    ? peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), LOOK_TIMEOUT)
+                                            .map(Frame.OnDuty.class::cast)
+                                    : Future.succeededFuture(dutyByCard(coordinator)))
+                            .timeout(LOOK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            duties.put(coordinator, asked);
+            asked.onComplete(_ -> duties.remove(coordinator));
+        }
+        return asked;
+    }
+
+    private Frame.OnDuty dutyByCard(NodeId older) {
+        return known.stream()
+                .filter(each ->
+                        each.coordinator().id().equals(older) && each.card().accepting())
+                .map(each -> new Frame.OnDuty(Hash256.parse(each.card().facts().digest()), Duty.SERVING, ""))
+                .findFirst()
+                .orElse(new Frame.OnDuty(Hash256.ZERO, Duty.NOT_READY, ""));
+    }
+
+    /** Whether a coordinator will soon take requests for the model, although none did when they were last asked. */
+    Future<Boolean> isAboutToServe(ModelCard model, long sinceNanos) {
+        if (System.nanoTime() - sinceNanos > TAKE_OVER.toNanos()) {
+            return Future.succeededFuture(false);
+        }
+        List<Future<Frame.OnDuty>> asked =
+                coordinators().stream().map(this::duty).toList();
+        return Future.join(asked)
+                .timeout(STRAGGLER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .transform(_ -> {
+                    Set<Duty> told = asked.stream()
+                            .filter(reply -> reply.succeeded()
+                                    && reply.result()
+                                            .model()
+                                            .toHex()
+                                            .equals(model.facts().digest()))
+                            .map(reply -> reply.result().duty())
+                            .collect(Collectors.toSet());
+                    boolean serves = told.stream().anyMatch(Duty::takesRequests);
+                    knownSince = serves ? 0 : knownSince;
+                    // A standby whose leader is alive but slow to answer counts too, since a load balancer takes it for
+                    // ready.
+                    return Future.succeededFuture(serves
+                            || told.contains(Duty.TAKING_OVER)
+                            || told.equals(Set.of(Duty.STANDING_BY)) && !hasLeader(model));
+                });
+    }
+
+    private boolean hasLeader(ModelCard model) {
+        return known.stream()
+                .anyMatch(each -> each.card().file().equals(model.file()) && (each.leads() || !each.takesJobs()));
+    }
+
+    /** Whether an answer of this model can go on with any of its coordinators. */
+    boolean allTakeJobs(String model) {
+        return known.stream().filter(each -> each.card().file().equals(model)).allMatch(Served::takesJobs);
+    }
+
+    /** As {@link OwnCoordinator#start}, at another coordinator. */
+    Attempt start(NodeId coordinator, Local.Job job, Consumer<Local> heard) {
+        Future<FrameStream> stream = endpoint.connect(coordinator).compose(peer -> {
+            if (peer.has(Feature.TAKEOVER)) {
+                return peer.open(StreamKind.DOOR);
+            }
+            heard.accept(
+                    new Local.GenerationNews.Broken(
+                            ErrorCode.LOST,
+                            "an older Shoal has taken over, which cannot go on with this answer. Ask again, and update Shoal there"));
+            return Future.failedFuture("it is too old");
+        });
+        return new RemoteAttempt(vertx, stream, job, heard);
     }
 
     /** Completes when it is worth asking again. */
@@ -159,32 +288,55 @@ public final class Doors {
                     ask(each).onSuccess(_ -> silentSince.remove(each.id()));
                 }
             }
-            return Future.join(asking).transform(_ -> {
-                var all = new ArrayList<Served>();
-                asking.stream().filter(Future::succeeded).forEach(answer -> all.addAll(answer.result()));
+            Promise<Void> enough = Promise.promise();
+            Future.join(asking).onComplete(_ -> enough.tryComplete());
+            long timer = vertx.setPeriodic(STRAGGLER_PATIENCE.toMillis(), _ -> {
+                Set<String> served = models(
+                        answered(asking).stream().filter(each -> each.card().accepting()));
+                if (!served.isEmpty() && served.containsAll(models(known.stream())) && !known.isEmpty()) {
+                    enough.tryComplete();
+                }
+            });
+            return enough.future().map(_ -> {
+                vertx.cancelTimer(timer);
                 oneSearches = asking.stream()
-                        .anyMatch(
-                                answer -> answer.succeeded() && answer.result().isEmpty());
-                return Future.succeededFuture(List.copyOf(all));
+                        .anyMatch(answer -> !answer.isComplete()
+                                || answer.succeeded() && answer.result().isEmpty());
+                return answered(asking);
             });
         });
     }
 
+    private static List<Served> answered(List<Future<List<Served>>> asking) {
+        return asking.stream()
+                .filter(Future::succeeded)
+                .flatMap(answer -> answer.result().stream())
+                .toList();
+    }
+
+    private static Set<String> models(Stream<Served> served) {
+        return served.map(each -> each.card().file()).collect(Collectors.toSet());
+    }
+
     /** A lookup waits long for a machine that has just died, so the last list stands in for a slow one. */
     private Future<List<Contact>> others() {
-        var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
-        Future<?> lookup = bus.ask(Addresses.FIND_PROVIDERS, key)
-                .onSuccess(found -> listed = found.records().stream()
-                        .map(SignedRecord::record)
-                        .filter(record ->
-                                new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text()))
-                        .map(ProviderRecord::provider)
-                        .filter(coordinator -> !coordinator.id().equals(endpoint.nodeId()))
-                        .filter(coordinator -> profile.coordinator().trusts(coordinator.id()))
+        Future<?> lookup = Coordinators.listed(bus, profile.cluster().name(), own())
+                .onSuccess(found -> listed = found.stream()
+                        .filter(each -> profile.coordinator().trusts(each.id()))
                         .toList())
+                .onSuccess(found -> found.forEach(endpoint::introduce))
                 .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()));
-        return (listed.isEmpty() ? lookup : lookup.timeout(LOOKUP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS))
-                .transform(_ -> Future.succeededFuture(listed));
+        return connected()
+                .compose(near -> (listed.isEmpty() && near.isEmpty()
+                                ? lookup
+                                : lookup.timeout(LOOKUP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS))
+                        .transform(_ -> {
+                            var all = new LinkedHashMap<NodeId, Contact>();
+                            Stream.concat(listed.stream(), near.stream())
+                                    .forEach(each -> all.putIfAbsent(each.id(), each));
+                            listed = List.copyOf(all.values());
+                            return Future.succeededFuture(listed);
+                        }));
     }
 
     /** Waits for a standby to take the model over from a coordinator that is gone. Completes with null where there is none. */
@@ -296,10 +448,19 @@ public final class Doors {
     private static List<Served> read(Contact coordinator, Buffer body) {
         var models = new ArrayList<Served>();
         try {
-            for (JsonNode each : JSON.readTree(body.getBytes()).path("data")) {
+            JsonNode list = JSON.readTree(body.getBytes());
+            JsonNode self = list.path("coordinator");
+            for (JsonNode each : list.path("data")) {
                 String id = each.path("id").asString("");
                 if (!id.isEmpty() && models.size() < MAX_MODELS_EACH) {
-                    models.add(new Served(ModelCard.of(each), coordinator));
+                    ModelCard card = ModelCard.of(each);
+                    models.add(new Served(
+                            card,
+                            coordinator,
+                            self.path("name").asString(""),
+                            self.path("leads").asBoolean(card.accepting()),
+                            self.path("reason").asString(""),
+                            self.isObject()));
                 }
             }
         } catch (JacksonException noList) {

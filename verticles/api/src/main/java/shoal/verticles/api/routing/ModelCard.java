@@ -117,6 +117,11 @@ public record ModelCard(String file, boolean ready, boolean accepting, Local.Mod
         return entry;
     }
 
+    /** Whether it has a chat template, which another coordinator's card tells only by this capability. */
+    public boolean chats() {
+        return !facts.chatTemplate().isEmpty() || facts.capabilities().contains("tools");
+    }
+
     public boolean sees() {
         return facts.capabilities().contains("vision");
     }

@@ -8,12 +8,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
@@ -25,13 +28,21 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Gives a request to a route of this coordinator, or forwards it to the one that serves the model it names. One event loop. */
+/**
+ * Finds the coordinator of the model that a request names. Generations and embeddings are answered here, and only their jobs travel, so
+ * that they outlive that coordinator. Any other request is forwarded to it as it is. One event loop.
+ */
 public final class ModelRouter {
+    /** The key under which a request notes the coordinator that its jobs go to first. */
+    private static final String FIRST = "coordinator";
+
     private final CommandBus bus;
     private final JsonBodies bodies;
     private final ApiMetrics metrics;
     private final Doors doors;
     private final DoorServer inner;
+    private final OwnCoordinator own;
+    private final Membership membership;
     private final Supplier<Map<String, ModelPreset>> presets;
 
     /** Answers a request for this coordinator's own model. A failure, thrown or returned, is sent to the client. */
@@ -40,15 +51,38 @@ public final class ModelRouter {
         Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model);
     }
 
-    /** @param presets of all models that the swarm was started with, by their files; empty in a cluster that has no roster */
+    /**
+     * What a swarm's roster says. A cluster without one has {@link #NONE}.
+     *
+     * @param machine this machine's name
+     * @param presets of all models that the swarm was started with, by their files
+     * @param isPrivate whether those lack what only the owner's coordinators may know
+     */
+    public record Membership(
+            Supplier<String> machine, Supplier<Map<String, ModelPreset>> presets, BooleanSupplier isPrivate) {
+        public static final Membership NONE = new Membership(() -> "", Map::of, () -> false);
+    }
+
+    /**
+     * The state of a model's swarm, from whichever machine it is seen.
+     *
+     * @param coordinator the one that leads; null if none is known to
+     * @param machine its name in the roster, or empty
+     */
+    public record Overview(
+            boolean ready, String trouble, @Nullable NodeId coordinator, String machine) {}
+
     public ModelRouter(
             CommandBus bus,
             JsonBodies bodies,
             ApiMetrics metrics,
             Doors doors,
             DoorServer inner,
-            Supplier<Map<String, ModelPreset>> presets) {
-        this.presets = presets;
+            OwnCoordinator own,
+            Membership membership) {
+        this.own = own;
+        this.membership = membership;
+        presets = membership.presets();
         this.bus = bus;
         this.bodies = bodies;
         this.metrics = metrics;
@@ -60,16 +94,36 @@ public final class ModelRouter {
         return to(route, _ -> false);
     }
 
+    /** As {@link #to(Route)}, for a route that needs of a coordinator only what {@link #own} gives. */
+    public Handler<RoutingContext> owning(Route route) {
+        return owning(route, _ -> false);
+    }
+
+    public Handler<RoutingContext> owning(Route route, Predicate<String> meansOwn) {
+        return handler(route, meansOwn, true);
+    }
+
+    /** Runs a job of a request that came by {@link #owning}, or with no request on this process's coordinator. */
+    public OwnedAnswer own(@Nullable RoutingContext request, ModelCard model, Local.Job job, Consumer<Local> client) {
+        var answer = new OwnedAnswer(doors, own, model, job, client);
+        answer.begin(request == null ? doors.own() : request.get(FIRST, doors.own()));
+        return answer;
+    }
+
     /** @param meansOwn accepts the names that stand for the own model where no model is called so */
     public Handler<RoutingContext> to(Route route, Predicate<String> meansOwn) {
+        return handler(route, meansOwn, false);
+    }
+
+    private Handler<RoutingContext> handler(Route route, Predicate<String> meansOwn, boolean owns) {
         return request -> bodies.read(request)
                 .compose(body -> find(request, body.path("model").asString(""), meansOwn)
-                        .compose(model -> dispatch(request, body, model, route, System.nanoTime())))
+                        .compose(model -> dispatch(request, body, model, route, owns, System.nanoTime())))
                 .onFailure(request::fail);
     }
 
     private Future<Boolean> dispatch(
-            RoutingContext request, ObjectNode body, ModelCard model, Route route, long sinceNanos) {
+            RoutingContext request, ObjectNode body, ModelCard model, Route route, boolean owns, long sinceNanos) {
         return swarm().compose(state -> {
             boolean isOwn = model.file().equals(state.model());
             if (isOwn && state.accepting()) {
@@ -77,35 +131,96 @@ public final class ModelRouter {
             }
             Future<@Nullable Contact> elsewhere =
                     isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.file());
-            return elsewhere.compose(there -> there != null
-                    ? addressed(body, model).compose(sent -> forward(request, sent, model.file(), there))
-                    : isWorthWaiting(request, isOwn ? model.file() : null, sinceNanos)
+            return elsewhere.compose(there -> {
+                if (there == null) {
+                    return isWorthWaiting(request, model, sinceNanos)
                             .compose(waits -> waits
-                                    ? doors.pause().compose(_ -> dispatch(request, body, model, route, sinceNanos))
-                                    : Future.failedFuture(ApiException.notReady(
-                                            isOwn
-                                                    ? state.trouble()
-                                                    : "the model '" + model.name()
-                                                            + "' is not ready; /health of its coordinator says why"))));
+                                    ? doors.pause()
+                                            .compose(_ -> dispatch(request, body, model, route, owns, sinceNanos))
+                                    : isOwn
+                                            ? overview(request)
+                                                    .compose(swarm ->
+                                                            Future.failedFuture(ApiException.notReady(swarm.trouble())))
+                                            : Future.failedFuture(ApiException.notReady("the model '" + model.name()
+                                                    + "' is not ready; /health of its coordinator says why")));
+                }
+                if (owns
+                        && doors.allTakeJobs(model.file())
+                        && !membership.isPrivate().getAsBoolean()) {
+                    return route.answer(request.put(FIRST, there.id()), body, model)
+                            .map(true);
+                }
+                return addressed(body, model).compose(sent -> forward(request, sent, model.file(), there));
+            });
         });
     }
 
-    /**
-     * A request waits during a failover. It also waits on a standby whose working coordinator is alive but slow to name its model,
-     * because a load balancer takes that standby for ready.
-     *
-     * @param ownModel null if the request is for another model
-     */
-    private Future<Boolean> isWorthWaiting(RoutingContext request, @Nullable String ownModel, long sinceNanos) {
+    /** A request waits while one coordinator replaces another. */
+    private Future<Boolean> isWorthWaiting(RoutingContext request, ModelCard model, long sinceNanos) {
         if (isForwarded(request) || request.response().closed()) {
             return Future.succeededFuture(false);
         }
-        if (doors.expectsTakeOver()) {
-            return Future.succeededFuture(true);
-        }
-        return ownModel != null && doors.awaitsAnswer(ownModel, sinceNanos)
-                ? bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> work.duty() == Local.Duty.STANDBY)
-                : Future.succeededFuture(false);
+        return doors.expectsTakeOver() ? Future.succeededFuture(true) : doors.isAboutToServe(model, sinceNanos);
+    }
+
+    /** Tells of this machine's default model. */
+    public Future<Overview> overview(RoutingContext request) {
+        return overview(isForwarded(request));
+    }
+
+    public Future<Overview> overview(boolean ownOnly) {
+        return swarm().compose(state -> state.leads() || ownOnly || state.model() == null
+                ? Future.succeededFuture(overviewOf(state))
+                : doors.models()
+                        .map(all -> all.stream()
+                                .filter(each ->
+                                        each.leads() && each.card().file().equals(state.model()))
+                                .min(Doors.READY_FIRST)
+                                .map(leader -> new Overview(
+                                        leader.card().ready(),
+                                        leader.card().ready()
+                                                        || !leader.trouble().isEmpty()
+                                                ? leader.trouble()
+                                                : "the swarm is not ready; shoal status says why.",
+                                        leader.coordinator().id(),
+                                        leader.machine()))
+                                .orElse(overviewOf(state))));
+    }
+
+    /** As this process's coordinator knows it. */
+    public Overview overviewOf(Local.SwarmState state) {
+        return new Overview(
+                state.ready(),
+                state.trouble(),
+                state.leads() ? doors.own() : null,
+                state.leads() ? membership.machine().get() : "");
+    }
+
+    /** Adds to a list of models what another machine that has asked for it needs to know of this coordinator. */
+    public Future<ObjectNode> introduce(RoutingContext request, ObjectNode list) {
+        return !isForwarded(request)
+                ? Future.succeededFuture(list)
+                : swarm().map(state -> {
+                    list.putObject("coordinator")
+                            .put("name", membership.machine().get())
+                            .put("leads", state.leads())
+                            .put("reason", state.trouble());
+                    return list;
+                });
+    }
+
+    /** Forwards a request if another coordinator leads this one's model, and completes with whether that one took it. */
+    public Future<Boolean> forwardToLeader(RoutingContext request) {
+        return swarm().compose(state -> (state.leads()
+                        ? Future.succeededFuture(List.<Doors.Served>of())
+                        : others(request))
+                .compose(all -> all.stream()
+                        .filter(each -> each.leads() && each.card().file().equals(state.model()))
+                        .min(Doors.READY_FIRST)
+                        .map(leader -> doors.handOn(
+                                        request, null, leader.coordinator(), user(request), status -> status == 200)
+                                .otherwise(false))
+                        .orElse(Future.succeededFuture(false))));
     }
 
     /** An older coordinator knows its model by the file alone. Completes with null where the body will do as it came. */

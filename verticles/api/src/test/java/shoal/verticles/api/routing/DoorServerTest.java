@@ -24,6 +24,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
@@ -59,7 +61,7 @@ class DoorServerTest {
                 })
                 .listen(0, "127.0.0.1"));
         QuicEndpoint server = open();
-        new DoorServer(vertx, server, new ProfileReader().read(), null, http::actualPort).start();
+        serve(server, http);
         QuicEndpoint client = open();
         for (int i = 0; i < ROUNDS * MOST_CHUNKS; i++) {
             int chunks = i % MOST_CHUNKS;
@@ -94,13 +96,7 @@ class DoorServerTest {
                         new ProfileReader().read().cluster().name()));
         var ask = new Frame.DoorAsk("GET", "/v1/", "", "127.0.0.1", ByteBuffer.allocate(0));
         FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
-        new DoorServer(
-                        vertx,
-                        answering(Peers.class, Map.of("onStream", stream)),
-                        new ProfileReader().read(),
-                        null,
-                        http::actualPort)
-                .start();
+        serve(answering(Peers.class, Map.of("onStream", stream)), http);
         assertEquals(right != Right.COORDINATE, await(marked.future()));
     }
 
@@ -162,5 +158,11 @@ class DoorServerTest {
                 .toCompletableFuture()
                 .orTimeout(60, TimeUnit.SECONDS)
                 .join();
+    }
+
+    private void serve(Peers peers, HttpServer http) {
+        var metrics = new ApiMetrics();
+        var own = new OwnCoordinator(CommandBus.install(vertx), metrics);
+        new DoorServer(vertx, peers, new ProfileReader().read(), null, http::actualPort, own, metrics).start();
     }
 }

@@ -54,7 +54,8 @@ public final class JoinCommand implements Callable<Integer> {
 
     @Option(
             names = "--no-standby",
-            description = "Do not offer to take over from the owner's machine, which takes disk for the whole model.")
+            description =
+                    "Do not offer to take over as coordinator. The first member that does also keeps the whole model, if it has the disk.")
     private boolean noStandby;
 
     @Mixin

@@ -89,7 +89,9 @@ final class MemberConsole {
         synchronized (this) {
             begun = true;
             System.out.println("joined \"" + book.roster().charter().name() + "\": "
-                    + (state.isEmpty() ? "this machine " + StatusText.duty(book.right()) : state)
+                    + (state.isEmpty()
+                            ? "this machine " + StatusText.duty(book.roster(), book.machine(), book.right())
+                            : state)
                     + (page == null ? "" : "      page and API  " + page));
         }
     }

@@ -211,7 +211,7 @@ final class OwnerConsole {
             if (!earlier.equals(Optional.of(member.right()))) {
                 System.out.println(member.name()
                         + (earlier.isEmpty() ? " joined: it " : " now ")
-                        + StatusText.duty(member.right()));
+                        + StatusText.duty(book.roster(), member.id(), member.right()));
             }
         }
     }

@@ -14,6 +14,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ErrorLine;
@@ -28,10 +30,13 @@ final class StatusText {
         return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
     }
 
-    /** What a machine with this right does, to follow its name. */
-    static String duty(Right right) {
+    /** What a member does, to follow its name. */
+    static String duty(Roster roster, NodeId machine, Right right) {
         return switch (right) {
-            case COORDINATE -> "computes and stands by for the owner's machine";
+            case COORDINATE ->
+                roster.standby().filter(first -> first.id().equals(machine)).isPresent()
+                        ? "computes and stands by with the whole model"
+                        : "computes and can take over as coordinator";
             case COMPUTE -> "computes when it is given layers";
             case ASK -> "may ask the model";
             case FILES, GUEST -> "hands out the model's files";
@@ -63,6 +68,9 @@ final class StatusText {
                 + (model.path("ready").asBoolean()
                         ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
                         : model.path("reason").asString("")));
+        if (model.has("coordinator")) {
+            head += "\n" + ErrorLine.printable("  coordinated by " + name(model.path("coordinator")));
+        }
         List<List<String>> rows = model.path("nodes")
                 .valueStream()
                 .filter(node -> node.path("role").asString().equals(Role.NODE.text()))

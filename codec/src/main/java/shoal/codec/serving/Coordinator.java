@@ -1,0 +1,508 @@
+package shoal.codec.serving;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Machine;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+
+/**
+ * All that a coordinator decides for one model. {@link Succession} says whether it leads, {@link Upkeep} which nodes compute, and the
+ * {@link Engine} what becomes of each request. This class joins the three, so that the product and the cluster simulation run the same
+ * wiring, and each of them adds only sockets, clocks and disks.
+ *
+ * <p>A leader gives work only to nodes that back it. To {@link Upkeep}, a node that backs a rival does not exist. So a coordinator
+ * that leads by mistake, on its own side of a partition or just after its sleep, disturbs no other's requests before it steps down.
+ *
+ * <p>A standby has no engine. It copies the leader's {@link Journal}, which tells it where the layers are.
+ */
+public final class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect> {
+    /** A new leader counts as {@link Duty#TAKING_OVER} for so long, unless a pipeline stands before. */
+    private static final long TAKE_OVER_NANOS = Duration.ofSeconds(20).toNanos();
+
+    /** @param prompt a short text's tokens */
+    public record WarmUp(List<Integer> prompt, long modelBytes, Duration most) {
+        public static final int ANSWER_TOKENS = 128;
+    }
+
+    /** @param warmUp null for none */
+    public record Settings(
+            EngineSettings engine,
+            Upkeep.Settings placement,
+            @Nullable WarmUp warmUp) {}
+
+    private final Settings settings;
+    private final Surroundings world;
+    private final Journal journal = new Journal();
+    private final Succession succession;
+    private final Upkeep upkeep;
+    private final Nested<Succession.Input, Succession.Effect> election;
+    private final Nested<UpkeepInput, UpkeepEffect> placement;
+    private final List<CoordinatorEffect> effects = new ArrayList<>();
+
+    /** All nodes that are there, whomever they back. */
+    private final Map<NodeId, Member> nodes = new LinkedHashMap<>();
+
+    private final Set<NodeId> leaving = new HashSet<>();
+
+    /** The nodes that {@link Upkeep} knows. */
+    private final Set<NodeId> usable = new HashSet<>();
+
+    /** The pipelines of the route in use and of the one that is tried. */
+    private final Map<Epoch, Pipeline> pipelines = new HashMap<>();
+
+    private @Nullable Engine engine;
+    private @Nullable Nested<EngineInput, EngineEffect> requests;
+    private @Nullable Trial trial;
+    private @Nullable NodeId followed;
+    private Frame.@Nullable JournalPlaced inherited;
+
+    /** The route that is announced once the engine stands on it. */
+    private UpkeepEffect.@Nullable Use chosen;
+
+    private Set<NodeId> computing = Set.of();
+    private Set<NodeId> watched = Set.of();
+    private boolean places;
+    private boolean isWarm;
+    private boolean knowsRivals;
+    private String waitingReason = "";
+    private long takesOverUntilNanos = Long.MIN_VALUE;
+    private long nowNanos;
+
+    public Coordinator(Settings settings, Surroundings world) {
+        this.settings = settings;
+        this.world = world;
+        succession = new Succession(world.self().id());
+        upkeep = new Upkeep(settings.placement(), this::requestCount);
+        election = new Nested<>(succession, () -> nowNanos, this::carryOut);
+        placement = new Nested<>(upkeep, () -> nowNanos, this::carryOut);
+    }
+
+    public Duty duty(long now) {
+        if (accepting() != null) {
+            return ready() != null ? Duty.SERVING : Duty.RECOVERING;
+        }
+        if (succession.leader() != null) {
+            return Duty.STANDING_BY;
+        }
+        return now < takesOverUntilNanos ? Duty.TAKING_OVER : Duty.NOT_READY;
+    }
+
+    /** The pipeline that stands, or null. */
+    public @Nullable Pipeline ready() {
+        return pipelineOf(upkeep.ready());
+    }
+
+    /** The pipeline that stands or is being replaced; null while requests are refused. */
+    public @Nullable Pipeline accepting() {
+        return pipelineOf(upkeep.accepting());
+    }
+
+    private @Nullable Pipeline pipelineOf(@Nullable Way route) {
+        return route == null || engine == null || engine.pipeline() == null ? null : pipelines.get(route.epoch());
+    }
+
+    /** Explains in a sentence why no pipeline stands. */
+    public String whyNotReady() {
+        if (!succession.isWorking()) {
+            NodeId leader = succession.leader();
+            return "the swarm is not ready here: this coordinator stands by for "
+                    + (leader == null
+                            ? "its model's working coordinator, and is still looking for it."
+                            : "coordinator " + leader.toShortHex() + ".");
+        }
+        return "the swarm is not ready: "
+                + (trial != null && !trial.isOver() && trial.hasWarmedUp()
+                        ? "it waits for its warm-up to end, which takes a few seconds."
+                        : upkeep.whyNotReady());
+    }
+
+    /** Why no request can go on until a node joins; empty if that is not so. */
+    public String waitingReason() {
+        return waitingReason;
+    }
+
+    /** Null unless this coordinator leads. It is for queries. */
+    public @Nullable Engine engine() {
+        return engine;
+    }
+
+    /** For queries. */
+    public Upkeep upkeep() {
+        return upkeep;
+    }
+
+    /** For queries. */
+    public Succession succession() {
+        return succession;
+    }
+
+    /** Returns what this leader's journal has of an answer that a client may fetch, or null. */
+    public Journal.@Nullable Answer resumable(String id) {
+        return accepting() == null ? null : journal.resumable(id);
+    }
+
+    /**
+     * Goes through a {@link #resumable} answer for a machine that has none of it.
+     *
+     * @param tell takes each token, and says whether more are wanted
+     */
+    public Progress progressOf(Journal.Answer answer, BiPredicate<ChosenToken, Provenance> tell) {
+        Provenance placed =
+                Provenance.ofJournal(Objects.requireNonNull(journal.placed()).order());
+        Provenance provenance = answer.isExact() ? placed : placed.inexact();
+        var tokens = new ArrayList<ChosenToken>();
+        for (Frame.JournalToken each : answer.tokens()) {
+            tokens.add(new ChosenToken(each.token(), each.logProbability(), each.top(), each.state()));
+            if (!tell.test(tokens.getLast(), provenance)) {
+                break;
+            }
+        }
+        return new Progress(tokens, provenance, 1);
+    }
+
+    /** What goes to a node with each heartbeat. One that does not answer gets no claim, or it would back a leader that cannot hear it. */
+    public Frame.AskLease askLease(boolean answers, long now) {
+        return new Frame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
+    }
+
+    public int requestCount() {
+        return engine == null ? 0 : engine.size();
+    }
+
+    @Override
+    public List<CoordinatorEffect> handle(CoordinatorInput input, long now) {
+        effects.clear();
+        nowNanos = now;
+        switch (input) {
+            case EngineInput.Tick() -> tick();
+            case EngineInput.Addressed addressed -> {
+                if (engine != null && addressed.engine() == engine.number()) {
+                    tellEngine(addressed);
+                } else if (trial != null && addressed.engine() == trial.number()) {
+                    trial.feed(addressed);
+                }
+            }
+            case EngineInput.Submit(Request request)
+            when accepting() == null ->
+                effects.add(new EngineEffect.Tell(
+                        request.id(), new RequestEvent.Failed(ErrorCode.NOT_READY, whyNotReady())));
+            case EngineInput.FollowerCame(NodeId follower)
+            when engine == null -> effects.add(new EngineEffect.DropFollower(follower));
+            case EngineInput.Disconnected gone -> {
+                if (trial != null) {
+                    trial.feed(gone);
+                }
+                tellEngine(gone);
+            }
+            case EngineInput other -> tellEngine(other);
+            case CoordinatorInput.Placement(UpkeepInput news) -> place(news);
+            case CoordinatorInput.Election(Succession.Input news) -> elect(news);
+            case CoordinatorInput.JournalFrame frame -> follow(frame);
+        }
+        return effects;
+    }
+
+    @Override
+    public long deadlineNanos() {
+        return Math.min(
+                Math.min(election.deadlineNanos(), placement.deadlineNanos()),
+                Math.min(
+                        requests == null ? Long.MAX_VALUE : requests.deadlineNanos(),
+                        trial == null ? Long.MAX_VALUE : trial.deadlineNanos()));
+    }
+
+    private void tick() {
+        if (election.deadlineNanos() <= nowNanos) {
+            elect(new Succession.Input.Tick());
+        }
+        placement.tickIfDue(new UpkeepInput.Tick());
+        if (requests != null) {
+            requests.tickIfDue(new EngineInput.Tick());
+        }
+        if (trial != null) {
+            trial.tick();
+        }
+    }
+
+    private void tellEngine(EngineInput input) {
+        if (requests != null) {
+            requests.feed(input);
+        }
+    }
+
+    // ------------------------------------------------------------------------------------------- leadership
+
+    private void elect(Succession.Input news) {
+        election.feed(news);
+        if (followed != null && !followed.equals(succession.leader())) {
+            effects.add(new CoordinatorEffect.Unfollow(followed));
+            followed = null;
+            takesOverUntilNanos = nowNanos + TAKE_OVER_NANOS;
+        }
+        if (news instanceof Succession.Input.Reported(NodeId node, Frame.Lease _)) {
+            review(node);
+        }
+        if (!places && succession.isConfirmed(nowNanos)) {
+            beginToPlace();
+        }
+        watch();
+    }
+
+    private void carryOut(Succession.Effect effect) {
+        switch (effect) {
+            case Succession.Effect.Look() -> effects.add(new CoordinatorEffect.Look());
+            case Succession.Effect.Follow(NodeId leader) -> {
+                if (followed != null && !followed.equals(leader)) {
+                    effects.add(new CoordinatorEffect.Unfollow(followed));
+                }
+                followed = leader;
+                knowsRivals = true;
+                journal.clear();
+                effects.add(new CoordinatorEffect.Follow(leader));
+            }
+            case Succession.Effect.Work(int term) -> {
+                if (engine == null) {
+                    lead(term);
+                }
+            }
+            case Succession.Effect.Rest() -> stepDown();
+        }
+    }
+
+    private void lead(int term) {
+        inherited = journal.placed();
+        isWarm |= inherited != null;
+        takesOverUntilNanos = knowsRivals ? nowNanos + TAKE_OVER_NANOS : Long.MIN_VALUE;
+        effects.add(
+                new CoordinatorEffect.Leads(term, inherited == null ? null : Provenance.ofJournal(inherited.order())));
+        var begun = new Engine(world.nextId(), settings.engine(), world, journal, succession::term, nowNanos);
+        engine = begun;
+        requests = new Nested<>(begun, () -> nowNanos, this::carryOut);
+    }
+
+    /** All nodes have said whom they back, so the first placement is not made with only some of them. */
+    private void beginToPlace() {
+        places = true;
+        List.copyOf(nodes.keySet()).forEach(this::review);
+        if (inherited != null) {
+            placement.feed(new UpkeepInput.Inherit(
+                    inherited.stages().stream().map(Frame.StageEntry::layers).toList(),
+                    inherited.stages().stream().map(Frame.StageEntry::node).toList()));
+        }
+        placement.feed(new UpkeepInput.Work());
+    }
+
+    private void stepDown() {
+        tellEngine(new EngineInput.Close(ErrorCode.NOT_READY, "another coordinator works for the model. Ask again."));
+        closeTrial();
+        engine = null;
+        requests = null;
+        chosen = null;
+        places = false;
+        knowsRivals = true;
+        takesOverUntilNanos = nowNanos + TAKE_OVER_NANOS;
+        placement.feed(new UpkeepInput.Rest());
+        usable.forEach(node -> placement.feed(new UpkeepInput.Silent(node)));
+        usable.clear();
+        effects.add(new CoordinatorEffect.SteppedDown());
+    }
+
+    private void follow(CoordinatorInput.JournalFrame heard) {
+        NodeId from = heard.from();
+        if (heard.frame() instanceof Frame.JournalOpened(int term)) {
+            // Between leaders that take leases, the nodes decide.
+            if (!heard.takesLeases() || !succession.isBacked()) {
+                elect(new Succession.Input.Works(from, term));
+            }
+            if (!from.equals(followed)) {
+                effects.add(new CoordinatorEffect.Unfollow(from));
+            }
+        } else if (from.equals(followed)) {
+            try {
+                journal.write(heard.frame());
+                effects.add(new CoordinatorEffect.Acknowledge(from));
+            } catch (MalformedException tooMuch) {
+                effects.add(new EngineEffect.Note(
+                        true, "the journal of " + from.toShortHex() + " is followed no more: " + tooMuch.getMessage()));
+                effects.add(new CoordinatorEffect.Unfollow(from));
+            }
+        }
+    }
+
+    /** Nodes whose word is awaited get heartbeats as often as those that compute. */
+    private void watch() {
+        Set<NodeId> awaited = succession.awaited(nowNanos);
+        Set<NodeId> now = computing;
+        if (!awaited.isEmpty()) {
+            now = new HashSet<>(computing);
+            now.addAll(awaited);
+        }
+        if (!now.equals(watched)) {
+            watched = now;
+            effects.add(new CoordinatorEffect.Placement(new UpkeepEffect.Watch(now)));
+        }
+    }
+
+    // -------------------------------------------------------------------------------------------- placement
+
+    private void place(UpkeepInput news) {
+        switch (news) {
+            case UpkeepInput.Came(Member node) -> {
+                nodes.put(node.id(), node);
+                leaving.remove(node.id());
+                usable.remove(node.id());
+                elect(new Succession.Input.Found(node.id()));
+                review(node.id());
+            }
+            case UpkeepInput.Described(Member node) -> {
+                nodes.replace(node.id(), node);
+                placement.feed(news);
+            }
+            case UpkeepInput.WantsToLeave(NodeId node) -> {
+                leaving.add(node);
+                placement.feed(news);
+            }
+            case UpkeepInput.Silent(NodeId node) -> {
+                nodes.remove(node);
+                placement.feed(news);
+            }
+            case UpkeepInput.Went(NodeId node, String _) -> {
+                nodes.remove(node);
+                leaving.remove(node);
+                usable.remove(node);
+                placement.feed(news);
+                elect(new Succession.Input.Lost(node));
+            }
+            default -> placement.feed(news);
+        }
+    }
+
+    private void review(NodeId node) {
+        Member known = nodes.get(node);
+        if (places && known != null && succession.mayUse(node) && usable.add(node)) {
+            placement.feed(new UpkeepInput.Came(known));
+            if (leaving.contains(node)) {
+                placement.feed(new UpkeepInput.WantsToLeave(node));
+            }
+        } else if (!succession.mayUse(node) && usable.remove(node)) {
+            placement.feed(new UpkeepInput.Went(node, "it backs another coordinator"));
+        }
+    }
+
+    private void carryOut(UpkeepEffect effect) {
+        switch (effect) {
+            case UpkeepEffect.Try(Way route, Duration patience) ->
+                withPipeline(route, pipeline -> {
+                    closeTrial();
+                    var begun = new Trial(
+                            pipeline,
+                            patience,
+                            isWarm ? null : settings.warmUp(),
+                            settings.engine(),
+                            world,
+                            succession::term,
+                            () -> nowNanos,
+                            this::carryOut,
+                            placement::feed);
+                    trial = begun;
+                    begun.begin();
+                });
+            case UpkeepEffect.TryWithAnswers(Way route) ->
+                withPipeline(route, pipeline -> tellEngine(new EngineInput.Move(pipeline, false)));
+            case UpkeepEffect.Use use -> use(use);
+            case UpkeepEffect.Suspend(Way route, String why) -> {
+                if (engine != null && engine.isAt(route.epoch())) {
+                    tellEngine(new EngineInput.Suspend(why));
+                }
+            }
+            case UpkeepEffect.Watch(Set<NodeId> close) -> {
+                computing = close;
+                watch();
+            }
+            case UpkeepEffect.Waiting(String reason) -> {
+                waitingReason = reason;
+                effects.add(new CoordinatorEffect.Placement(effect));
+            }
+            default -> effects.add(new CoordinatorEffect.Placement(effect));
+        }
+    }
+
+    private void withPipeline(Way route, Consumer<Pipeline> action) {
+        Pipeline pipeline = world.pipeline(route);
+        if (pipeline == null) {
+            placement.feed(new UpkeepInput.NotPassed(route.epoch(), "a node that was given a shard is gone."));
+            return;
+        }
+        Way taken = upkeep.accepting();
+        pipelines.keySet().removeIf(epoch -> taken == null || !epoch.equals(taken.epoch()));
+        pipelines.put(route.epoch(), pipeline);
+        action.accept(pipeline);
+    }
+
+    private void closeTrial() {
+        if (trial != null) {
+            isWarm |= trial.hasWarmedUp();
+            trial.close();
+            trial = null;
+        }
+    }
+
+    private void use(UpkeepEffect.Use use) {
+        closeTrial();
+        chosen = use;
+        if (engine != null && engine.standsAt(use.way().epoch())) {
+            announce(use.way().epoch());
+        } else {
+            tellEngine(new EngineInput.Move(
+                    Objects.requireNonNull(pipelines.get(use.way().epoch())), true));
+        }
+    }
+
+    private void announce(Epoch epoch) {
+        if (chosen != null && chosen.way().epoch().equals(epoch)) {
+            effects.add(new CoordinatorEffect.Ready(chosen));
+            chosen = null;
+            takesOverUntilNanos = Long.MIN_VALUE;
+        }
+    }
+
+    private void carryOut(EngineEffect effect) {
+        switch (effect) {
+            case EngineEffect.Proven(Epoch epoch) -> {
+                announce(epoch);
+                placement.feed(new UpkeepInput.Passed(epoch));
+            }
+            case EngineEffect.Trouble(Epoch epoch, String why) -> {
+                effects.add(new EngineEffect.Note(true, settings.engine().name() + ": " + why));
+                placement.feed(new UpkeepInput.Faulty(epoch));
+            }
+            case EngineEffect.Outranked(int term) -> elect(new Succession.Input.Outranked(term));
+            default -> effects.add(effect);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+package shoal.codec.serving;
+
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.wire.Frame;
+
+/** What can happen to a {@link Coordinator}. */
+public sealed interface CoordinatorInput
+        permits EngineInput, CoordinatorInput.Placement, CoordinatorInput.Election, CoordinatorInput.JournalFrame {
+    /** News of nodes, and answers to {@link CoordinatorEffect.Placement}. */
+    record Placement(UpkeepInput input) implements CoordinatorInput {}
+
+    /** News of leases and of other coordinators. */
+    record Election(Succession.Input input) implements CoordinatorInput {}
+
+    /**
+     * Another coordinator has answered {@link CoordinatorEffect.Look} with a frame of its journal.
+     *
+     * @param takesLeases whether its version does
+     */
+    record JournalFrame(NodeId from, boolean takesLeases, Frame frame) implements CoordinatorInput {}
+}

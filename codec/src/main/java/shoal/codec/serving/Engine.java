@@ -1,0 +1,756 @@
+package shoal.codec.serving;
+
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.audit.Receipt;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Machine;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.pipeline.EmbeddingQueue;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Pace;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.RequestState.Status;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
+
+/**
+ * The whole life of every request for one model. One table holds the requests, each with one {@link RequestState.Status}:
+ *
+ * <pre>
+ *   AWAITING_IMAGES → AWAITING_AUDIT → RESTORING_PREFIX → QUEUED → RUNNING → CHECKING → REPLICATING → DONE
+ *                           ↑──────────────────── redo ───────────────┴─────────┘
+ * </pre>
+ *
+ * <p>A request skips the statuses of features that it does not use, and may fail in any. Each token takes the same path: the
+ * {@link Scheduler} has it sampled, its {@link AuditTrail} releases it, {@link Replication} holds it until the standbys have it, and
+ * then it is told. Those parts decide by themselves; the engine joins them, and is the only place where a request ends.
+ *
+ * <p>One {@link Provenance} describes the stages' KV caches. Sequences share prefixes, so once other bits have entered, all that is
+ * computed counts as inexact until nothing runs and the prefix cache is dropped.
+ *
+ * <p>An engine has no thread and no socket, so a coordinator makes a second one to try a pipeline while the first serves.
+ */
+public final class Engine implements Machine<EngineInput, EngineEffect> {
+    /** How often other machines may take over during one answer. */
+    private static final int MAX_RECOVERIES = 100;
+
+    private final long number;
+    private final EngineSettings settings;
+    private final Surroundings world;
+    private final IntSupplier term;
+    private final Stages stages;
+    private final Scheduler scheduler;
+    private final Nested<Scheduler.Input, Scheduler.Effect> scheduling;
+    private final @Nullable Nested<EmbeddingQueue.Input, EmbeddingQueue.Effect> embedding;
+    private final PrefixRestores prefixes;
+    private final Replication replication;
+    private final AuditTrail.Course audited = new Audited();
+    private final List<EngineEffect> effects = new ArrayList<>();
+    private final Map<Long, RequestState> requests = new LinkedHashMap<>();
+    private final Map<Long, RequestState> bySession = new HashMap<>();
+
+    /** The audited requests, by the sessions that are audited. */
+    private final Map<Long, RequestState> byAudit = new LinkedHashMap<>();
+
+    private Provenance memory = Provenance.NONE;
+    private Pace pace = new Pace();
+    private boolean tried;
+    private boolean stands;
+    private boolean pagesExperts;
+    private boolean closed;
+    private long failovers;
+    private long nowNanos;
+
+    /**
+     * @param number names the engine in frames
+     * @param journal as the last leader has left it
+     * @param term under which the coordinator leads
+     */
+    public Engine(
+            long number,
+            EngineSettings settings,
+            Surroundings world,
+            Journal journal,
+            IntSupplier term,
+            long nowNanos) {
+        this.number = number;
+        this.settings = settings;
+        this.world = world;
+        this.term = term;
+        this.nowNanos = nowNanos;
+        LongSupplier clock = () -> this.nowNanos;
+        stages = new Stages(number, settings, world, term, effects::add);
+        scheduler = new Scheduler(number, settings.scheduling(), world::draft).reportingCacheHits();
+        scheduler.withPaging(() -> pagesExperts);
+        if (settings.draftModel()) {
+            scheduler.withDraftModel();
+        }
+        scheduling = new Nested<>(scheduler, clock, this::carryOut);
+        EmbeddingQueue.Settings embeds = settings.embedding();
+        embedding = embeds == null ? null : new Nested<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
+        prefixes = new PrefixRestores(number, stages, scheduler, world, effects::add, this::enqueue);
+        replication = new Replication(
+                journal,
+                clock,
+                effects::add,
+                this::deliver,
+                row -> fail(
+                        row,
+                        ErrorCode.LOST,
+                        "machines took over that compute other bits, while a coordinator that stands by is cut off; ask again"));
+    }
+
+    public long number() {
+        return number;
+    }
+
+    /** The pipeline that requests take; null until stages have taken their tasks. */
+    public @Nullable Pipeline pipeline() {
+        return stages.isPlaced() ? stages.pipeline() : null;
+    }
+
+    /** Whether a token has passed the stages of this epoch, and none was lost since. */
+    boolean standsAt(Epoch epoch) {
+        return stands && stages.isAt(epoch);
+    }
+
+    boolean isAt(Epoch epoch) {
+        return stages.isAt(epoch);
+    }
+
+    public boolean hasRunOn(NodeId node) {
+        return stages.haveRunOn(node);
+    }
+
+    /** The longest sequence that every stage takes. */
+    public int contextLength() {
+        return stages.contextLength();
+    }
+
+    /** How many requests run or wait. */
+    public int size() {
+        return requests.size();
+    }
+
+    /**
+     * @param queued the requests of which no micro-batch was sent yet
+     * @param pages of the smallest stage
+     * @param scheduler for its counters
+     */
+    public record Load(int queued, int pages, long failovers, Scheduler scheduler) {}
+
+    public Load load() {
+        long queued = requests.values().stream()
+                .filter(row -> row.status.compareTo(Status.RUNNING) < 0)
+                .count();
+        return new Load((int) queued, stages.pages(), failovers, scheduler);
+    }
+
+    @Override
+    public List<EngineEffect> handle(EngineInput input, long now) {
+        effects.clear();
+        nowNanos = now;
+        if (closed) {
+            return effects;
+        }
+        switch (input) {
+            case EngineInput.Heard(NodeId sender, FromStage frame) -> hear(sender, frame);
+            case EngineInput.Submit(Request request) -> submit(request);
+            case EngineInput.ImagesEncoded(long id, ImageRows rows) ->
+                with(requests.get(id), row -> {
+                    row.images = rows;
+                    prepare(row);
+                });
+            case EngineInput.Enough(long id, int tokens) -> with(requests.get(id), row -> enough(row, tokens));
+            case EngineInput.Abort(long id, ErrorCode code, String message) -> fail(requests.get(id), code, message);
+            case EngineInput.Move(Pipeline to, boolean isTried) -> move(to, isTried);
+            case EngineInput.Joined joined -> joined(joined);
+            case EngineInput.Suspend(String why) -> suspend(why);
+            case EngineInput.Unreachable(long _, Epoch epoch, String why) -> trouble(epoch, why);
+            case EngineInput.Disconnected(NodeId peer, String why) -> {
+                if (stages.runOn(peer)) {
+                    trouble(stages.pipeline().epoch(), why);
+                }
+            }
+            case EngineInput.Unsent(long _, Frame frame, String message) -> unsent(frame, message);
+            case EngineInput.Spares(var spares) -> {
+                if (!settings.auditing().all()
+                        || RequestFeature.combine(RequestFeature.AUDITS, RequestFeature.KV_REPLICAS)) {
+                    stages.replicateTo(spares);
+                }
+            }
+            case EngineInput.Drafted(long _, Scheduler.Input.Guessed guesses) -> scheduling.feed(guesses);
+            case EngineInput.Restored result -> prefixes.restored(result, scheduling::feed);
+            case EngineInput.HelpersChanged() -> reviewMemory();
+            case EngineInput.DropCache() -> scheduling.feed(new Scheduler.Input.DropKept());
+            case EngineInput.PurgePrefixes() -> purgePrefixes();
+            case EngineInput.Damaged(String message) -> damaged(message);
+            case EngineInput.Invalidate(NodeId node, String why) -> eachAudit(audit -> audit.invalidate(node, why));
+            case EngineInput.AuditBegun(long session) -> with(byAudit.get(session), row -> schedule(row, session));
+            case EngineInput.Checked(EngineEffect.Check check, CheckOutcome outcome) ->
+                with(byAudit.get(check.session()), row -> auditOf(row).checked(check, outcome, stands));
+            case EngineInput.FollowerCame(NodeId follower) -> replication.came(follower, term.getAsInt());
+            case EngineInput.FollowerHeard(NodeId follower, long frames) -> replication.heard(follower, frames);
+            case EngineInput.FollowerLeft(NodeId follower) -> replication.left(follower);
+            case EngineInput.Close(ErrorCode code, String message) -> close(code, message);
+            case EngineInput.Tick() -> tick();
+        }
+        prefixes.advance(now);
+        return effects;
+    }
+
+    @Override
+    public long deadlineNanos() {
+        if (closed) {
+            return Long.MAX_VALUE;
+        }
+        for (RequestState row : byAudit.values()) {
+            if (auditOf(row).isDue()) {
+                return nowNanos;
+            }
+        }
+        return Math.min(
+                Math.min(scheduling.deadlineNanos(), embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos()),
+                Math.min(prefixes.deadlineNanos(), replication.deadlineNanos()));
+    }
+
+    private void tick() {
+        eachAudit(AuditTrail::finishIfDue);
+        scheduling.tickIfDue(new Scheduler.Input.Tick());
+        if (embedding != null) {
+            embedding.tickIfDue(new EmbeddingQueue.Input.Tick());
+        }
+        replication.tick();
+    }
+
+    // ------------------------------------------------------------------------------------- a request's life
+
+    private void submit(Request request) {
+        if (!stages.isPlaced() || request.embeds() && embedding == null) {
+            tell(
+                    request.id(),
+                    new RequestEvent.Failed(
+                            ErrorCode.NOT_READY, "the swarm has no stages for this request. Ask again."));
+            return;
+        }
+        reviewMemory();
+        var row = new RequestState(request, RequestFeature.granted(wanted(request)), stages.pipeline());
+        requests.put(request.id(), row);
+        if (request.embeds()) {
+            row.status = Status.QUEUED;
+            tellEmbedding(new EmbeddingQueue.Input.Submit(request.id(), request.texts()));
+            accept(row);
+        } else if (row.has(RequestFeature.IMAGES)) {
+            accept(row);
+        } else {
+            prepare(row);
+        }
+    }
+
+    private Set<RequestFeature> wanted(Request request) {
+        var wanted = EnumSet.of(RequestFeature.DISK_PREFIXES, RequestFeature.KV_REPLICAS);
+        wanted.addAll(request.features());
+        if (!request.images().isEmpty()) {
+            wanted.add(RequestFeature.IMAGES);
+        }
+        if (request.resumable() != null) {
+            wanted.add(RequestFeature.RESUMABLE);
+        }
+        if (hasCheckpoints(request)) {
+            wanted.add(RequestFeature.AUDITS);
+        }
+        return wanted;
+    }
+
+    /** An answer whose stages cannot sign has them too, so that it is redone when one of its nodes is convicted. */
+    private boolean hasCheckpoints(Request request) {
+        return request.audience() != Request.Audience.INTERNAL
+                && (settings.auditing().all() || request.features().contains(RequestFeature.RECEIPT));
+    }
+
+    /** All that the request needs from outside is here. */
+    private void prepare(RequestState row) {
+        boolean repeatable = row.released == 0 || row.provenance.then(memory).exact();
+        Frame.JournalBegun begun = row.request.resumable();
+        if (begun != null && row.has(RequestFeature.RESUMABLE) && (repeatable || row.provenance.equals(memory))) {
+            replication.begin(row, begun);
+        }
+        if (!hasCheckpoints(row.request)) {
+            schedule(row, row.id());
+        } else if (repeatable || !row.has(RequestFeature.RECEIPT)) {
+            row.audit = new AuditTrail(number, row, repeatable, settings, world, stages, audited, effects::add);
+            beginAudit(row, row.id());
+        } else {
+            fail(
+                    row,
+                    ErrorCode.LOST,
+                    "the machines that took over compute other bits, so they cannot sign this answer. Ask again.");
+        }
+    }
+
+    private void beginAudit(RequestState row, long session) {
+        row.status = Status.AWAITING_AUDIT;
+        byAudit.remove(auditOf(row).session());
+        byAudit.put(session, row);
+        auditOf(row).begin(session);
+    }
+
+    private void schedule(RequestState row, long session) {
+        Request request = row.request;
+        AuditTrail audit = row.audit;
+        List<ChosenToken> answer = audit == null ? request.progress().tokens() : audit.answer();
+        if (answer.size() == request.maxTokens()) {
+            accept(row);
+            finish(
+                    row,
+                    Frame.StopReason.LENGTH,
+                    null); // The last coordinator was lost between the last token and the end.
+            return;
+        }
+        var sequence = new Scheduler.Request(
+                session,
+                Stream.concat(request.prompt().stream(), answer.stream().map(ChosenToken::id))
+                        .toList(),
+                request.prompt().size(),
+                answer.isEmpty() ? SamplingState.START : answer.getLast().state(),
+                request.maxTokens(),
+                settings.endTokens(),
+                request.sampling(),
+                request.audience() == Request.Audience.INTERNAL ? 0 : MAX_RECOVERIES,
+                request.user(),
+                row.has(RequestFeature.PROMPT_SCORES) && (audit == null ? answer.isEmpty() : audit.wantsScores()),
+                row.has(RequestFeature.DRAFTS),
+                request.images());
+        row.session = session;
+        bySession.put(session, row);
+        boolean usesDisks = row.has(RequestFeature.DISK_PREFIXES);
+        row.keepsPrefix =
+                usesDisks && sequence.promptSize() > Math.max(PrefixRestores.LEAST_GAIN, settings.prefixMinTokens());
+        tell(row.id(), new RequestEvent.Queued(session));
+        if (usesDisks && prefixes.hold(sequence, nowNanos)) {
+            row.status = Status.RESTORING_PREFIX;
+        } else {
+            enqueue(sequence);
+        }
+        accept(row);
+    }
+
+    private void enqueue(Scheduler.Request sequence) {
+        RequestState row = Objects.requireNonNull(bySession.get(sequence.session()));
+        row.status = Status.QUEUED;
+        scheduling.feed(
+                row.has(RequestFeature.KV_REPLICAS)
+                        ? new Scheduler.Input.Submit(sequence)
+                        : new Scheduler.Input.SubmitTranscribed(sequence));
+    }
+
+    private void accept(RequestState row) {
+        if (!row.accepted && !row.isOver()) {
+            row.accepted = true;
+            tell(row.id(), new RequestEvent.Accepted(stages.pipeline()));
+        }
+    }
+
+    /** The stages have computed the request as far as its next token, or its end. */
+    private void computed(RequestState row) {
+        row.provenance = row.provenance.then(memory);
+        if (row.keepsPrefix && memory.exact()) {
+            effects.add(new EngineEffect.KeepPrefix(new EngineEffect.Prefix(
+                    number, stages.pipeline(), stages.order(), row.request.prompt(), row.session)));
+        }
+        row.keepsPrefix = false;
+    }
+
+    private void sampled(RequestState row, ChosenToken token) {
+        computed(row);
+        if (row.audit == null) {
+            release(row, token);
+        } else {
+            row.audit.sampled(token);
+        }
+    }
+
+    private void release(RequestState row, ChosenToken token) {
+        replication.tell(row, new RequestEvent.Token(row.released++, token, row.provenance));
+    }
+
+    private void enough(RequestState row, int tokens) {
+        if (row.audit == null) {
+            finish(row, Frame.StopReason.STOP, null);
+        } else {
+            row.audit.enough(tokens);
+        }
+    }
+
+    private void generated(RequestState row, Frame.StopReason reason) {
+        computed(row);
+        leaveScheduler(row);
+        if (row.audit == null) {
+            finish(row, reason, null);
+        } else {
+            row.status = Status.CHECKING;
+            row.audit.ended(reason);
+        }
+    }
+
+    private void finish(RequestState row, Frame.StopReason reason, @Nullable Receipt receipt) {
+        row.status = Status.REPLICATING;
+        leaveScheduler(row);
+        endAudit(row);
+        replication.tell(row, new RequestEvent.Finished(reason, row.through, row.provenance, row.recoveries, receipt));
+    }
+
+    /** Also a request that has finished fails while its last events wait for the standbys. */
+    private void fail(@Nullable RequestState row, ErrorCode code, String message) {
+        if (row != null && row.status != Status.DONE) {
+            deliver(row, new RequestEvent.Failed(code, message));
+            leaveScheduler(row);
+            endAudit(row);
+            if (row.request.embeds()) {
+                tellEmbedding(new EmbeddingQueue.Input.Cancel(row.id()));
+            }
+        }
+    }
+
+    private void deliver(RequestState row, RequestEvent event) {
+        if (row.status == Status.DONE) {
+            return;
+        }
+        if (event instanceof RequestEvent.End) {
+            row.status = Status.DONE;
+            requests.remove(row.id());
+            replication.ended(
+                    row,
+                    !(event instanceof RequestEvent.Failed failed) || closed || failed.code() == ErrorCode.CANCELLED);
+        }
+        tell(row.id(), event);
+    }
+
+    private void leaveScheduler(RequestState row) {
+        long session = row.session;
+        row.session = 0;
+        if (bySession.remove(session) != null && !closed) {
+            prefixes.forget(session);
+            scheduling.feed(new Scheduler.Input.Cancel(session));
+        }
+    }
+
+    private void endAudit(RequestState row) {
+        if (row.audit != null && byAudit.remove(row.audit.session()) != null) {
+            row.audit.end();
+        }
+    }
+
+    private final class Audited implements AuditTrail.Course {
+        @Override
+        public void promptRead(RequestState row, RequestEvent.PromptRead read) {
+            tell(row.id(), read);
+        }
+
+        @Override
+        public void release(RequestState row, ChosenToken token) {
+            Engine.this.release(row, token);
+        }
+
+        @Override
+        public void stop(RequestState row) {
+            row.status = Status.CHECKING;
+            leaveScheduler(row);
+        }
+
+        @Override
+        public void redo(RequestState row) {
+            leaveScheduler(row);
+            scheduling.feed(new Scheduler.Input.DropKept());
+            row.recoveries++;
+            beginAudit(row, world.nextId());
+        }
+
+        @Override
+        public void finish(RequestState row, Frame.StopReason reason, @Nullable Receipt receipt) {
+            Engine.this.finish(row, reason, receipt);
+        }
+
+        @Override
+        public void fail(RequestState row, ErrorCode code, String message) {
+            Engine.this.fail(row, code, message);
+        }
+    }
+
+    // ------------------------------------------------------------------------------------------- the stages
+
+    private void move(Pipeline to, boolean isTried) {
+        stands = false;
+        suspend("the layers move to other nodes");
+        tried = isTried;
+        pace = new Pace();
+        pagesExperts = false; // Stages report anew when they join.
+        stages.move(to);
+    }
+
+    private void suspend(String why) {
+        failovers += stands ? 1 : 0;
+        stands = false;
+        bySession.values().forEach(row -> tell(row.id(), new RequestEvent.Interrupted(why)));
+        tellEmbedding(new EmbeddingQueue.Input.Lost(why));
+        scheduling.feed(new Scheduler.Input.Lost(why));
+    }
+
+    private void trouble(Epoch epoch, String why) {
+        if (stages.isAt(epoch)) {
+            effects.add(new EngineEffect.Trouble(epoch, why));
+            suspend(why);
+        }
+    }
+
+    private void joined(EngineInput.Joined joined) {
+        if (!stages.isAt(joined.epoch())) {
+            return;
+        }
+        int outrankedBy = joined.stages().stream()
+                .mapToInt(Result.TaskAccepted::outrankedBy)
+                .max()
+                .orElse(0);
+        if (outrankedBy != 0) {
+            effects.add(new EngineEffect.Outranked(outrankedBy));
+            trouble(joined.epoch(), "another coordinator works for this model, under term " + outrankedBy);
+            return;
+        }
+        String before = stages.order();
+        Scheduler.Input.Ready ready = stages.joined(joined.stages(), tried);
+        if (!before.isEmpty() && !before.equals(stages.order())) {
+            effects.add(new EngineEffect.Note(
+                    true, "stages took over that add or round numbers in another way; tokens may differ from here on"));
+        }
+        // New stages end the prefix cache, so only running sequences carry values over.
+        var fresh = new Provenance(stages.order(), true);
+        memory = bySession.values().stream().anyMatch(row -> row.status == Status.RUNNING) ? memory.then(fresh) : fresh;
+        reviewMemory();
+        scheduling.feed(ready);
+    }
+
+    private void reviewMemory() {
+        if (!stages.areJoined()) {
+            return;
+        }
+        if (world.mayHaveInexactHelpers(stages.pipeline().nodes())) {
+            memory = memory.inexact();
+        } else if (!memory.exact() && scheduler.size() == 0) {
+            scheduling.feed(new Scheduler.Input.DropKept());
+            memory = new Provenance(stages.order(), true);
+        }
+        replication.placed(stages.pipeline(), memory);
+    }
+
+    private void proven(Epoch epoch) {
+        stands = true;
+        Pipeline now = stages.pipeline();
+        stages.leaveOlder();
+        tellEmbedding(new EmbeddingQueue.Input.Ready(epoch, now.hops().size()));
+        for (RequestState row : List.copyOf(requests.values())) {
+            if (row.session != 0) {
+                tell(row.id(), new RequestEvent.Resumed(now, row.provenance.then(memory)));
+            }
+            if (row.through != now && !row.isOver()) {
+                row.through = now;
+                row.recoveries += row.session == 0 ? 0 : 1;
+                if (row.audit != null) {
+                    row.audit.moved();
+                }
+            }
+        }
+        effects.add(new EngineEffect.Proven(epoch));
+    }
+
+    private void hear(NodeId sender, FromStage frame) {
+        if (!stages.maySend(sender, frame)) {
+            return;
+        }
+        switch (frame) {
+            case Frame.TokensSampled result -> {
+                scheduling.feed(new Scheduler.Input.Done(result));
+                for (int stage : pace.look(scheduler.load())) {
+                    effects.add(new EngineEffect.Slow(stages.pipeline().node(stage)));
+                }
+            }
+            case Frame.StageFailed failure when failure.code() == ErrorCode.DAMAGED -> damaged(failure.message());
+            case Frame.StageFailed failure -> scheduling.feed(new Scheduler.Input.Failed(failure));
+            case Frame.ExpertReport report -> {
+                if (stages.isAt(report.epoch())) {
+                    pagesExperts = true;
+                    effects.add(new EngineEffect.Experts(report));
+                    report.resumed().forEach(session -> scheduling.feed(new Scheduler.Input.Resume(session)));
+                }
+            }
+            case Frame.Barrier barrier -> stages.passed(barrier);
+            case Frame.Embedded result -> tellEmbedding(new EmbeddingQueue.Input.Done(result));
+            case Frame.EmbedFailed failure -> tellEmbedding(new EmbeddingQueue.Input.Failed(failure));
+        }
+    }
+
+    private void damaged(String message) {
+        List.copyOf(requests.values()).forEach(row -> fail(row, ErrorCode.DAMAGED, message));
+        scheduling.feed(new Scheduler.Input.DropKept());
+        purgePrefixes();
+    }
+
+    private void purgePrefixes() {
+        requests.values().forEach(row -> row.keepsPrefix = false);
+        prefixes.invalidate();
+        effects.add(new EngineEffect.PurgePrefixes());
+    }
+
+    private void close(ErrorCode code, String message) {
+        closed = true;
+        stages.close();
+        for (RequestState row : List.copyOf(requests.values())) {
+            prefixes.forget(row.session);
+            fail(row, code, message);
+        }
+        replication.close();
+    }
+
+    // -------------------------------------------------------------------------------------------- the parts
+
+    private void carryOut(Scheduler.Effect effect) {
+        switch (effect) {
+            case Scheduler.Effect.Send(Frame frame) -> send(frame);
+            case Scheduler.Effect.SendAgain(Frame.Replay replay) ->
+                stages.send(replay.head().stage(), replay);
+            case Scheduler.Effect.Release(Frame.Release release) -> stages.sendToAll(release);
+            case Scheduler.Effect.Guess wish -> effects.add(new EngineEffect.Draft(number, wish));
+            case Scheduler.Effect.PromptRead(long session, int cached, var scores) ->
+                with(bySession.get(session), row -> {
+                    var read = new RequestEvent.PromptRead(cached, scores);
+                    if (row.audit == null) {
+                        tell(row.id(), read);
+                    } else {
+                        row.audit.promptRead(read);
+                    }
+                });
+            case Scheduler.Effect.Emit emit ->
+                with(
+                        bySession.get(emit.session()),
+                        row -> sampled(
+                                row, new ChosenToken(emit.token(), emit.logProbability(), emit.top(), emit.state())));
+            case Scheduler.Effect.Finish(long session, Frame.StopReason reason) ->
+                with(bySession.get(session), row -> generated(row, reason));
+            case Scheduler.Effect.Fail(long session, ErrorCode code, String message) ->
+                fail(bySession.get(session), code, message);
+            case Scheduler.Effect.Proven(Epoch epoch) -> proven(epoch);
+            case Scheduler.Effect.Trouble(Epoch epoch, String why) -> trouble(epoch, why);
+        }
+    }
+
+    private void carryOut(EmbeddingQueue.Effect effect) {
+        switch (effect) {
+            case EmbeddingQueue.Effect.Send(Frame.Embed batch) -> send(batch);
+            case EmbeddingQueue.Effect.Finish(long id, var vectors) ->
+                with(requests.get(id), row -> deliver(row, new RequestEvent.Embedded(vectors)));
+            case EmbeddingQueue.Effect.Fail(long id, ErrorCode code, String message) ->
+                fail(requests.get(id), code, message);
+        }
+    }
+
+    private void send(Frame frame) {
+        try {
+            if (frame instanceof Frame.TokenBatch batch) {
+                batch.head().slices().forEach(slice -> with(bySession.get(slice.session()), this::started));
+                stages.sendImages(batch.head(), this::imagesOf);
+            }
+            stages.sendWork(frame);
+        } catch (RuntimeException fault) {
+            effects.add(new EngineEffect.Note(true, frame.type() + " was not sent: " + fault));
+            unsent(frame, ownFault(fault));
+        }
+    }
+
+    private void started(RequestState row) {
+        if (row.status == Status.QUEUED) {
+            row.status = Status.RUNNING;
+            tell(row.id(), new RequestEvent.Started());
+        }
+    }
+
+    private @Nullable ImageRows imagesOf(long session) {
+        RequestState row = bySession.get(session);
+        return row == null ? null : row.images;
+    }
+
+    /** What a client hears when the coordinator's own code throws. The exception's message may quote another client's text. */
+    public static String ownFault(Throwable fault) {
+        return "the coordinator failed with " + fault.getClass().getSimpleName()
+                + ". Its log has the details. Ask again.";
+    }
+
+    private void unsent(Frame frame, String message) {
+        switch (frame) {
+            case Frame.TokenBatch batch -> unsent(batch.head(), message);
+            case Frame.Replay replay -> unsent(replay.head(), message);
+            case Frame.OpenSequence open -> fail(bySession.get(open.session()), ErrorCode.INTERNAL, message);
+            case Frame.SequenceTokens tokens -> fail(bySession.get(tokens.session()), ErrorCode.INTERNAL, message);
+            case Frame.Embed texts ->
+                tellEmbedding(new EmbeddingQueue.Input.Failed(new Frame.EmbedFailed(
+                        number, texts.head().epoch(), texts.head().number(), ErrorCode.INTERNAL, message)));
+            // Without its rows the first stage would take an image for text.
+            case Frame.PictureRows _ ->
+                List.copyOf(bySession.values()).stream()
+                        .filter(row -> row.images != null)
+                        .forEach(row -> fail(row, ErrorCode.INTERNAL, message));
+            default -> {} // The timeouts apply.
+        }
+    }
+
+    /** Images are all that a single request adds to the sending of a micro-batch, so the requests without any get another try. */
+    private void unsent(BatchHead head, String message) {
+        List<Long> all = head.slices().stream().map(Slice::session).toList();
+        List<Long> seeing =
+                all.stream().filter(session -> imagesOf(session) != null).toList();
+        scheduling.feed(new Scheduler.Input.Failed(new Frame.StageFailed(
+                number, head.epoch(), head.number(), seeing.isEmpty() ? all : seeing, ErrorCode.INTERNAL, message)));
+    }
+
+    private void tellEmbedding(EmbeddingQueue.Input input) {
+        if (embedding != null && !closed) {
+            embedding.feed(input);
+        }
+    }
+
+    private void tell(long request, RequestEvent event) {
+        effects.add(new EngineEffect.Tell(request, event));
+    }
+
+    private void eachAudit(Consumer<AuditTrail> action) {
+        List.copyOf(byAudit.values()).forEach(row -> with(row, _ -> action.accept(auditOf(row))));
+    }
+
+    private static AuditTrail auditOf(RequestState row) {
+        return Objects.requireNonNull(row.audit);
+    }
+
+    /** Answers may come for a request that is over. */
+    private static void with(@Nullable RequestState row, Consumer<RequestState> action) {
+        if (row != null && !row.isOver()) {
+            action.accept(row);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package shoal.codec.serving;
+
+import java.util.List;
+import shoal.codec.audit.Checkpoints;
+import shoal.codec.audit.Choosing;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+
+/** An action for the driver of an {@link Engine}. */
+public sealed interface EngineEffect extends CoordinatorEffect {
+    record Tell(long request, RequestEvent event) implements EngineEffect {}
+
+    /** Give each stage its task. It is answered by {@link EngineInput.Joined} or {@link EngineInput.Unreachable}. */
+    record Join(long engine, Pipeline pipeline, List<Command.ExecuteTask> tasks) implements EngineEffect {}
+
+    /** Have a stage drop what it holds. */
+    record CloseStage(NodeId node, Command.ExecuteTask task) implements EngineEffect {}
+
+    /** A failure is answered by {@link EngineInput.Unreachable}. */
+    record Send(long engine, Epoch epoch, NodeId node, Frame frame) implements EngineEffect {}
+
+    record Draft(long engine, Scheduler.Effect.Guess wish) implements EngineEffect {}
+
+    /** A stage that pages its experts has reported. */
+    record Experts(Frame.ExpertReport report) implements EngineEffect {}
+
+    /** A prompt as one pipeline computes it, and the session that holds it. */
+    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session) {}
+
+    /**
+     * Have all stages open the session with the longest beginning of the prompt that the nodes' disks hold.
+     *
+     * @param least a shorter beginning is of no use
+     * @param leastLent files travel only for so many tokens more than the stages' own disks have
+     */
+    record RestorePrefix(Prefix prefix, int least, int leastLent) implements EngineEffect {}
+
+    record KeepPrefix(Prefix prefix) implements EngineEffect {}
+
+    record PurgePrefixes() implements EngineEffect {}
+
+    /** Have the stages keep transcripts. It is answered by {@link EngineInput.AuditBegun}. */
+    record BeginAudit(long engine, Pipeline pipeline, long session, boolean redo) implements EngineEffect {}
+
+    /**
+     * Have all stages sign their work, compare the claims, and audit some. It is answered by {@link EngineInput.Checked}.
+     *
+     * @param tokens the prompt, and the answer as far as the checkpoint reaches
+     * @param start position of the first token that this session chose
+     * @param states with which the tokens from there on were chosen, and the one after them
+     */
+    record Check(
+            long engine,
+            Pipeline pipeline,
+            long session,
+            Checkpoints.Effect.Check checkpoint,
+            Sampling sampling,
+            int promptSize,
+            List<Integer> tokens,
+            int start,
+            List<SamplingState> states)
+            implements EngineEffect {
+        public SamplingState stateAt(int position) {
+            return states.get(position - start);
+        }
+
+        public Choosing choosingFrom(int position) {
+            return Choosing.of(sampling, promptSize, position, stateAt(position), tokens);
+        }
+    }
+
+    /** No further check of this session will come. */
+    record EndAudit(long session) implements EngineEffect {}
+
+    /** One of these nodes is at fault, though nothing is proven. */
+    record Doubt(List<NodeId> suspects, String why) implements EngineEffect {}
+
+    /** Send a frame of the journal. */
+    record Replicate(NodeId follower, Frame frame) implements EngineEffect {}
+
+    record DropFollower(NodeId follower) implements EngineEffect {}
+
+    /** A token has passed all stages of this epoch. */
+    record Proven(Epoch epoch) implements EngineEffect {}
+
+    /** The pipeline of this epoch does not work. */
+    record Trouble(Epoch epoch, String why) implements EngineEffect {}
+
+    /** A node computes much slower than it did. */
+    record Slow(NodeId node) implements EngineEffect {}
+
+    /** A node has worked for another coordinator under this term. */
+    record Outranked(int term) implements EngineEffect {}
+
+    /** A line for the log. */
+    record Note(boolean warning, String text) implements EngineEffect {}
+}

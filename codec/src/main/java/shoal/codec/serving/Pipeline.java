@@ -1,0 +1,104 @@
+package shoal.codec.serving;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Set;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Frame;
+
+/** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
+public record Pipeline(Epoch epoch, List<Hop> hops) {
+    /** One stage. */
+    public record Hop(ModelManifest.Shard shard, Contact node, String kernels, Set<ActivationType> activations) {}
+
+    public Pipeline {
+        hops = List.copyOf(hops);
+    }
+
+    /**
+     * The encoding in which a stage sends: the wanted one if its node and the next both know it, and otherwise F32, which is always safe.
+     *
+     * @param wanted by the first layer of the receiving stage
+     */
+    public ActivationType sentBy(int stage, IntFunction<ActivationType> wanted) {
+        if (stage + 1 == hops.size()) {
+            return ActivationType.F32;
+        }
+        Hop next = hops.get(stage + 1);
+        ActivationType type = wanted.apply(next.shard().layers().first());
+        return hops.get(stage).activations().contains(type)
+                        && next.activations().contains(type)
+                ? type
+                : ActivationType.F32;
+    }
+
+    /** The layers after which activations are rounded. Pipelines that differ in these can give different tokens. */
+    public List<Integer> roundedAfter(IntFunction<ActivationType> wanted) {
+        return IntStream.range(0, hops.size())
+                .filter(stage -> sentBy(stage, wanted) != ActivationType.F32)
+                .mapToObj(stage -> hops.get(stage).shard().layers().last())
+                .toList();
+    }
+
+    /**
+     * Names how this pipeline computes: equal names give the same bits. Where all stages are alike, it does not depend on the cut.
+     * Kept prefixes carry this name on the disk.
+     *
+     * @param orders the reduction order of each stage
+     */
+    String order(List<String> orders, IntFunction<ActivationType> wanted) {
+        List<Integer> rounded = roundedAfter(wanted);
+        List<LayerRange> cut = hops.stream().map(hop -> hop.shard().layers()).toList();
+        return orders.stream().distinct().count() == 1 && rounded.isEmpty()
+                ? orders.getFirst()
+                : "cut " + Hash256.sha256((orders + " " + cut + rounded).getBytes(StandardCharsets.UTF_8));
+    }
+
+    public NodeId node(int stage) {
+        return hops.get(stage).node().id();
+    }
+
+    public boolean runsOn(NodeId node) {
+        return hops.stream().anyMatch(hop -> hop.node().id().equals(node));
+    }
+
+    public Set<NodeId> nodes() {
+        return hops.stream().map(hop -> hop.node().id()).collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Which layers a node runs. */
+    public Stream<LayerRange> rangesOf(NodeId node) {
+        return hops.stream()
+                .filter(hop -> hop.node().id().equals(node))
+                .map(hop -> hop.shard().layers());
+    }
+
+    /** Which layers a node runs, to be read. */
+    public String layersOf(NodeId node) {
+        return rangesOf(node).map(LayerRange::toString).collect(Collectors.joining(", "));
+    }
+
+    public List<Frame.StageEntry> entries() {
+        return hops.stream()
+                .map(hop -> new Frame.StageEntry(hop.node().id(), hop.shard().layers()))
+                .toList();
+    }
+
+    @Override
+    public String toString() {
+        return "epoch " + epoch.number() + ": "
+                + hops.stream()
+                        .map(hop -> hop.shard().layers() + "@" + hop.node().id().toShortHex())
+                        .collect(Collectors.joining(", "));
+    }
+}

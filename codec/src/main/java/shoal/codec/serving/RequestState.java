@@ -1,0 +1,74 @@
+package shoal.codec.serving;
+
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.Provenance;
+
+/** One row of the {@link Engine}'s table. */
+final class RequestState {
+    /** docs/ARCHITECTURE.md draws these. */
+    enum Status {
+        AWAITING_IMAGES,
+        /** The stages are told to keep transcripts: before the first token, and before each redo. */
+        AWAITING_AUDIT,
+        RESTORING_PREFIX,
+        QUEUED,
+        RUNNING,
+        /** Nothing is generated any more, and the last checkpoint is still to pass. */
+        CHECKING,
+        /** Its end waits for the standbys. */
+        REPLICATING,
+        DONE
+    }
+
+    final Request request;
+    final Set<RequestFeature> features;
+    Status status = Status.AWAITING_IMAGES;
+    boolean accepted;
+
+    /** Under which the stages know it; 0 while it has none. */
+    long session;
+
+    /** The pipeline that it last ran through. */
+    Pipeline through;
+
+    Provenance provenance;
+    int recoveries;
+
+    /** How many tokens have left for the client, including those that still wait for the standbys. */
+    int released;
+
+    /** How many of its events wait for the standbys. */
+    int unreplicated;
+
+    /** Whether the nodes' disks are still to get its prompt. */
+    boolean keepsPrefix;
+
+    @Nullable String journalId;
+
+    @Nullable ImageRows images;
+
+    @Nullable AuditTrail audit;
+
+    RequestState(Request request, Set<RequestFeature> features, Pipeline through) {
+        this.request = request;
+        this.features = features;
+        this.through = through;
+        provenance = request.progress().provenance();
+        recoveries = request.progress().recoveries();
+        released = request.progress().tokens().size();
+    }
+
+    long id() {
+        return request.id();
+    }
+
+    boolean has(RequestFeature feature) {
+        return features.contains(feature);
+    }
+
+    /** Whether its end is decided. */
+    boolean isOver() {
+        return status.compareTo(Status.REPLICATING) >= 0;
+    }
+}

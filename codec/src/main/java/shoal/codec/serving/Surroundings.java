@@ -1,0 +1,40 @@
+package shoal.codec.serving;
+
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Drafting;
+import shoal.codec.pipeline.Way;
+import shoal.codec.wire.ActivationType;
+
+/** What a coordinator's machines look up in the process around them. No method blocks or changes anything but {@link #nextId}. */
+public interface Surroundings {
+    /** Where sampled tokens go. */
+    Contact self();
+
+    /** A number other than 0 that no peer can guess, for a pipeline or a session. */
+    long nextId();
+
+    /** Whether a node may see token ids. */
+    boolean trusts(NodeId node);
+
+    /** Whether a tensor-parallel worker with a reduction order of its own may compute for one of these nodes now. */
+    boolean mayHaveInexactHelpers(Set<NodeId> nodes);
+
+    /** Null if one of the route's nodes is gone. */
+    @Nullable Pipeline pipeline(Way route);
+
+    /** How rows are to travel to the stage that begins with this layer. */
+    ActivationType activations(int layer);
+
+    /** How many values a row has before this layer. */
+    int rowWidth(int layer);
+
+    /** As {@link Drafting}. */
+    int[] draft(int[] tokens, int most);
+
+    /** What tokens stand for, for a receipt. */
+    String text(List<Integer> tokens);
+}

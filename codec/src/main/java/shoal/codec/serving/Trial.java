@@ -1,0 +1,166 @@
+package shoal.codec.serving;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.WarmUpBudget;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Sampling;
+
+/**
+ * Tries a pipeline before a request depends on it, with an engine of its own: one canary token passes all stages. A swarm's first
+ * pipeline then generates for a while, so that its first answer does not share the cores with JIT compilers. An embedding model reads
+ * the canary as a text of one token.
+ */
+final class Trial {
+    /** Stands for the user of what a swarm generates for itself. */
+    private static final String USER = "canary";
+
+    /** This bounds a model that ends each answer at once. */
+    private static final int MOST_WARM_UP_ANSWERS = 16;
+
+    private final Pipeline pipeline;
+    private final Surroundings world;
+    private final LongSupplier clock;
+    private final Consumer<? super EngineEffect> out;
+    private final Consumer<UpkeepInput> result;
+    private final Engine engine;
+    private final Nested<EngineInput, EngineEffect> nested;
+    private final List<Integer> canary;
+    private final Duration patience;
+    private final Coordinator.@Nullable WarmUp warmUp;
+    private @Nullable WarmUpBudget budget;
+    private int answers;
+    private long untilNanos;
+    private boolean over;
+
+    /** @param warmUp null for none */
+    Trial(
+            Pipeline pipeline,
+            Duration patience,
+            Coordinator.@Nullable WarmUp warmUp,
+            EngineSettings settings,
+            Surroundings world,
+            IntSupplier term,
+            LongSupplier clock,
+            Consumer<? super EngineEffect> out,
+            Consumer<UpkeepInput> result) {
+        this.pipeline = pipeline;
+        this.patience = patience;
+        this.warmUp = warmUp;
+        this.world = world;
+        this.clock = clock;
+        this.out = out;
+        this.result = result;
+        canary = List.of(settings.scheduling().canaryToken());
+        untilNanos = clock.getAsLong() + patience.toNanos();
+        engine = new Engine(world.nextId(), settings, world, new Journal(), term, clock.getAsLong());
+        nested = new Nested<>(engine, clock, this::carryOut);
+    }
+
+    void begin() {
+        nested.feed(new EngineInput.Move(pipeline, true));
+    }
+
+    long number() {
+        return engine.number();
+    }
+
+    boolean isOver() {
+        return over;
+    }
+
+    /** Whether the canary has passed, and the warm-up has had its turn. */
+    boolean hasWarmedUp() {
+        return budget != null;
+    }
+
+    void feed(EngineInput input) {
+        nested.feed(input);
+    }
+
+    long deadlineNanos() {
+        return over ? Long.MAX_VALUE : Math.min(untilNanos, nested.deadlineNanos());
+    }
+
+    void tick() {
+        nested.tickIfDue(new EngineInput.Tick());
+        if (clock.getAsLong() >= untilNanos) {
+            fail("the canary token did not pass within " + patience.toSeconds() + " s through " + pipeline);
+        }
+    }
+
+    private void carryOut(EngineEffect effect) {
+        switch (effect) {
+            case EngineEffect.Proven _ -> generate(canary, 1);
+            case EngineEffect.Trouble(Epoch _, String why) -> fail("the canary token did not pass: " + why);
+            case EngineEffect.Tell(long _, RequestEvent.Failed failed) ->
+                fail("the canary token did not pass: " + failed.message());
+            case EngineEffect.Tell(long _, RequestEvent.Finished _) -> goOn();
+            case EngineEffect.Tell(long request, RequestEvent.Token token)
+            when budget != null -> {
+                budget.count();
+                if (budget.isSpent(clock.getAsLong())) {
+                    nested.feed(new EngineInput.Enough(request, token.index() + 1));
+                }
+            }
+            case EngineEffect.Tell _, EngineEffect.Experts _ -> {}
+            default -> out.accept(effect);
+        }
+    }
+
+    private void generate(List<Integer> prompt, int tokens) {
+        nested.feed(new EngineInput.Submit(Request.generation(
+                world.nextId(),
+                USER,
+                Request.Audience.INTERNAL,
+                Set.of(RequestFeature.DRAFTS),
+                prompt,
+                tokens,
+                Sampling.GREEDY)));
+    }
+
+    private void goOn() {
+        long now = clock.getAsLong();
+        if (warmUp != null && budget == null) {
+            budget = new WarmUpBudget(warmUp.modelBytes(), warmUp.most(), now);
+            untilNanos = now + 2 * warmUp.most().toNanos();
+        }
+        if (warmUp == null || budget == null || budget.isSpent(now) || answers == MOST_WARM_UP_ANSWERS) {
+            end(new UpkeepInput.Passed(pipeline.epoch()));
+            return;
+        }
+        if (answers++ == 0) {
+            out.accept(new EngineEffect.Note(
+                    false, "warming up for " + warmUp.most().toSeconds() + " s at most (coordinator.warmUpSeconds)"));
+        }
+        generate(warmUp.prompt(), Coordinator.WarmUp.ANSWER_TOKENS);
+    }
+
+    /** A warm-up never fails: a pipeline that has passed its canary may just have too short a context for it. */
+    private void fail(String why) {
+        end(
+                budget == null
+                        ? new UpkeepInput.NotPassed(pipeline.epoch(), why)
+                        : new UpkeepInput.Passed(pipeline.epoch()));
+    }
+
+    private void end(UpkeepInput outcome) {
+        if (!over) {
+            close();
+            result.accept(outcome);
+        }
+    }
+
+    void close() {
+        over = true;
+        nested.feed(new EngineInput.Close(ErrorCode.LOST, "it is over"));
+    }
+}

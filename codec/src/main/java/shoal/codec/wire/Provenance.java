@@ -1,0 +1,50 @@
+package shoal.codec.wire;
+
+import shoal.codec.base.Bounds;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+
+/**
+ * Says whether a result is exact: whether one machine, computing alone, would give the same bits. That holds while all of it is
+ * computed in one reduction order. An answer has a provenance, and so has whatever lies in the stages' KV caches.
+ *
+ * @param order names the reduction order that was used last, and where activations were rounded; empty before anything is computed
+ * @param exact false once two orders are mixed, or a helper with an order of its own may have computed
+ */
+public record Provenance(String order, boolean exact) {
+    public static final Provenance NONE = new Provenance("", true);
+
+    /** Marks an inexact order in a journal, which has only a text for it. */
+    private static final String INEXACT = "inexact helpers ";
+
+    public Provenance {
+        Bounds.requireText("order", order, Frame.MAX_TEXT_BYTES);
+    }
+
+    /** The provenance of this result once the other has continued it. */
+    public Provenance then(Provenance next) {
+        boolean stays = exact && next.exact && (order.isEmpty() || order.equals(next.order));
+        return stays == next.exact ? next : next.inexact();
+    }
+
+    public Provenance inexact() {
+        return new Provenance(order, false);
+    }
+
+    /** As {@link Frame.JournalPlaced#order}. */
+    public String inJournal() {
+        return exact ? order : INEXACT + order.hashCode();
+    }
+
+    public static Provenance ofJournal(String order) {
+        return new Provenance(order, !order.startsWith(INEXACT));
+    }
+
+    public void write(ByteWriter out) {
+        out.putText(order).putByte(exact ? 1 : 0);
+    }
+
+    public static Provenance read(ByteCursor in) {
+        return new Provenance(in.readText("order", Frame.MAX_TEXT_BYTES), FrameDecoder.readFlag(in, "exact"));
+    }
+}

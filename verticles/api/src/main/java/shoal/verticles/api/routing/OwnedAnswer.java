@@ -1,0 +1,135 @@
+package shoal.verticles.api.routing;
+
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.serving.AnswerOwner;
+import shoal.codec.serving.AnswerOwner.Effect;
+import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.wire.ErrorCode;
+import shoal.verticles.bus.AnswerClock;
+import shoal.verticles.bus.Local;
+import shoal.verticles.driver.MachineDriver;
+
+/** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
+public final class OwnedAnswer {
+    private final Doors doors;
+    private final OwnCoordinator own;
+    private final ModelCard model;
+    private final Local.Job job;
+    private final Consumer<Local> client;
+    private final AnswerClock clock = new AnswerClock(System.nanoTime());
+    private final AnswerOwner<Local> owner = new AnswerOwner<>();
+    private final MachineDriver<Input<Local>, Effect<Local>> driver;
+    private @Nullable Attempt attempt;
+    private Local.@Nullable GenerationAccepted accepted;
+    private boolean hasMoved;
+    private int tokens;
+
+    /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
+    OwnedAnswer(Doors doors, OwnCoordinator own, ModelCard model, Local.Job job, Consumer<Local> client) {
+        this.doors = doors;
+        this.own = own;
+        this.model = model;
+        this.job = job;
+        this.client = client;
+        driver = new MachineDriver<>(doors.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
+            cancel();
+            client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
+        });
+    }
+
+    void begin(NodeId coordinator) {
+        // The client hears nothing before it has this object.
+        doors.vertx().runOnContext(_ -> {
+            driver.feed(new Input.Known<>(doors.coordinators()));
+            driver.feed(new Input.Begin<>(coordinator));
+        });
+    }
+
+    /** As {@link Local.FinishGeneration}. */
+    public void finish() {
+        if (attempt != null) {
+            attempt.finish();
+        }
+    }
+
+    public void cancel() {
+        driver.stop();
+        if (attempt != null) {
+            attempt.stop();
+        }
+    }
+
+    private void carryOut(Effect<Local> effect) {
+        switch (effect) {
+            case Effect.Start<Local> wish -> start(wish);
+            case Effect.Stop<Local> _ -> Objects.requireNonNull(attempt).stop();
+            case Effect.Ask<Local>(NodeId coordinator) ->
+                doors.duty(coordinator)
+                        .onComplete((reply, failure) -> driver.feed(
+                                failure == null
+                                                && reply.model()
+                                                        .toHex()
+                                                        .equals(model.facts().digest())
+                                        ? new Input.Replied<>(coordinator, reply.duty(), reply.reason())
+                                        : new Input.Replied<>(coordinator, null, "")));
+            case Effect.Discover<Local>() -> doors.discover().onSuccess(known -> driver.feed(new Input.Known<>(known)));
+            case Effect.Deliver<Local>(Local piece) -> {
+                clock.token();
+                client.accept(piece);
+            }
+            case Effect.End<Local>(Local last) ->
+                end(hasMoved && last instanceof Local.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
+            case Effect.Fail<Local>(String why) ->
+                end(new Local.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
+        }
+    }
+
+    private void end(Local last) {
+        driver.stop();
+        client.accept(last);
+    }
+
+    private void start(Effect.Start<Local> wish) {
+        int number = wish.attempt();
+        hasMoved = number > 1;
+        if (hasMoved) {
+            client.accept(new Local.Waiting("", false)); // What the last coordinator waited for holds no longer.
+        }
+        tokens = wish.progress().tokens().size();
+        Local.Job next = job.as(
+                hasMoved ? job.id() + "#" + number : job.id(),
+                accepted == null ? null : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
+        attempt = doors.isOwn(wish.coordinator())
+                ? own.start(next, news -> hear(number, news))
+                : doors.start(wish.coordinator(), next, news -> hear(number, news));
+    }
+
+    private void hear(int number, Local news) {
+        if (!owner.isCurrent(number)) {
+            return;
+        }
+        switch (news) {
+            case Local.GenerationAccepted first
+            when accepted == null -> {
+                accepted = first;
+                client.accept(first);
+            }
+            case Local.GenerationAccepted _ -> {}
+            case Local.GenerationNews.Piece piece ->
+                driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));
+            case Local.GenerationNews.Broken(ErrorCode code, String why)
+            when code == ErrorCode.NOT_READY -> driver.feed(new Input.Broken<>(number, why));
+            case Local.GenerationNews.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
+            default -> {
+                if (OwnCoordinator.isLast(news)) {
+                    driver.feed(new Input.Ended<>(number, -1, news));
+                } else {
+                    client.accept(news);
+                }
+            }
+        }
+    }
+}

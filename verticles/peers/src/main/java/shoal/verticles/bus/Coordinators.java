@@ -1,0 +1,32 @@
+package shoal.verticles.bus;
+
+import io.vertx.core.Future;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.dht.DhtKeys;
+import shoal.codec.wire.ProviderRecord;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.SignedRecord;
+
+/** Finds a cluster's coordinators in the DHT. */
+public final class Coordinators {
+    private Coordinators() {}
+
+    /** Returns all but this process. */
+    public static Future<List<Contact>> listed(CommandBus bus, String cluster, NodeId self) {
+        return bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(DhtKeys.cluster(cluster)))
+                .map(found -> among(found.records(), self));
+    }
+
+    /** Returns those of the cluster's providers that coordinate, but for one. */
+    public static List<Contact> among(List<SignedRecord> providers, NodeId except) {
+        return providers.stream()
+                .map(SignedRecord::record)
+                .filter(record -> new String(record.payload(), StandardCharsets.UTF_8).equals(Role.COORDINATOR.text()))
+                .map(ProviderRecord::provider)
+                .filter(contact -> !contact.id().equals(except))
+                .toList();
+    }
+}

@@ -1,0 +1,128 @@
+package shoal.verticles.coordinator;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.generate.PromptLookup;
+import shoal.bridge.model.sampling.TokenHistory;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.EmbeddingQueue;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Surroundings;
+import shoal.codec.wire.ActivationType;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.Peers;
+
+/** Answers a {@link Coordinator}'s look-ups from the model's header, the profile and the nodes' reports. One event loop. */
+record ModelSurroundings(Model model, Profile profile, Peers endpoint, Members members, GroupTrust groups)
+        implements Surroundings {
+    private static final Duration STALL = Duration.ofSeconds(60);
+    private static final String WARM_UP_PROMPT = "Chapter 1. Once upon a time";
+
+    /** The prefix cache keeps the KV caches of this many finished generations. */
+    private static final int MAX_KEPT = 16;
+
+    Coordinator.Settings settings(boolean draftModel) {
+        Profile.Coordinator wishes = profile.coordinator();
+        Embedder embedder = model.embedder();
+        var engine = new EngineSettings(
+                model.name(),
+                model.manifest().modelRoot(),
+                model.config().contextLength(),
+                model.tokenizer().endOfGeneration(),
+                new Scheduler.Settings(
+                        Math.max(0, model.tokenizer().beginOfText()),
+                        wishes.sequences(),
+                        wishes.queue(),
+                        MAX_KEPT,
+                        STALL),
+                embedder == null
+                        ? null
+                        : new EmbeddingQueue.Settings(
+                                embedder.pooling().width(),
+                                embedder.pooling().readsInParts(),
+                                wishes.sequences() + wishes.queue(),
+                                STALL),
+                draftModel,
+                profile.prefix().minTokens(),
+                new EngineSettings.Auditing(
+                        profile.audit().effectivePercent() > 0,
+                        profile.audit().tokens(),
+                        profile.audit().hold()));
+        return new Coordinator.Settings(
+                engine,
+                new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()),
+                embedder != null
+                        ? null
+                        : new Coordinator.WarmUp(
+                                model.encode(new Local.Prompt.Text(WARM_UP_PROMPT), true, true),
+                                model.manifest().shards().stream()
+                                        .mapToLong(ModelManifest.Shard::size)
+                                        .sum(),
+                                Duration.ofSeconds(wishes.warmUpSeconds())));
+    }
+
+    @Override
+    public Contact self() {
+        return endpoint.contact();
+    }
+
+    @Override
+    public long nextId() {
+        return EngineDriver.newId();
+    }
+
+    @Override
+    public boolean trusts(NodeId node) {
+        return profile.coordinator().trusts(node);
+    }
+
+    @Override
+    public boolean mayHaveInexactHelpers(Set<NodeId> nodes) {
+        return groups.mayBeInexact(nodes);
+    }
+
+    @Override
+    public @Nullable Pipeline pipeline(Way route) {
+        var hops = new ArrayList<Pipeline.Hop>();
+        for (ModelManifest.Shard shard : model.cutAs(route.cut()).manifest().shards()) {
+            Result.Capabilities node = members.get(route.nodes().get(shard.index()));
+            if (node == null) {
+                return null;
+            }
+            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels(), node.activations()));
+        }
+        return new Pipeline(route.epoch(), hops);
+    }
+
+    @Override
+    public ActivationType activations(int layer) {
+        return Model.encoding(profile.coordinator().activationType(), model.layout(), layer);
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return model.layout().rowWidth(layer);
+    }
+
+    @Override
+    public int[] draft(int[] tokens, int most) {
+        return new PromptLookup().draft(new TokenHistory(tokens), most);
+    }
+
+    @Override
+    public String text(List<Integer> tokens) {
+        return model.text(tokens);
+    }
+}
