@@ -16,6 +16,7 @@ import shoal.bench.race.BandwidthCommand;
 import shoal.bench.race.BrowserCommand;
 import shoal.bench.race.EngineCommand;
 import shoal.bench.race.TransferCommand;
+import shoal.bench.scale.ClusterCommand;
 import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.ServingCommand;
@@ -39,6 +40,7 @@ import shoal.verticles.config.Home;
             NatCommand.class,
             PrecisionCommand.class,
             SwarmCommand.class,
+            ClusterCommand.class,
             DhtCommand.class,
             ServingCommand.class
         })

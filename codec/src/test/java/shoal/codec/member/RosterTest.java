@@ -178,12 +178,7 @@ final class RosterTest {
             }
             Roster united = copies[0].merge(copies[1]);
             assertTrue(united.supersedes(copies[0]) && united.supersedes(copies[1]), "seed " + seed);
-            assertTrue(
-                    united.members().stream()
-                                    .filter(member -> member.right() == Right.COORDINATE)
-                                    .count()
-                            <= 2,
-                    "seed " + seed);
+            assertEquals(united.members().size() - 1, united.successors().count(), "seed " + seed);
             for (Membership each : issued) {
                 boolean listed = united.members().stream().anyMatch(member -> member.serial() == each.serial());
                 assertEquals(listed, united.rightOf(each).isPresent(), "seed " + seed);

@@ -17,11 +17,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.pipeline.ServingWorld.Answer;
+import shoal.codec.serving.world.HashModel;
 
 /** An agent's prompt of 30,000 tokens beside other requests, in virtual time, on stages whose tokens cost more the deeper they lie. */
 class LongPromptSimTest {
     private static final int LONG = 30_000;
-    private static final int ONE_CONTEXT = 32_768 / StageModel.PAGE;
+    private static final int ONE_CONTEXT = 32_768 / PagePool.PAGE_POSITIONS;
 
     /** Microseconds of all layers: for a micro-batch, for a token, and for each position that a token attends to. */
     enum Costs {
@@ -155,7 +156,7 @@ class LongPromptSimTest {
     void allBeforeAChangedLineIsKept(int pages) {
         start(Costs.CPU, 2, pages);
         answer(document, 5);
-        document.add(16_005, StageModel.END);
+        document.add(16_005, HashModel.END);
         assertEquals(16_000, answer(document, 5).cached);
         assertTrue(world.scheduler.pagesUsed() <= pages);
         checkUntroubled();
@@ -202,9 +203,9 @@ class LongPromptSimTest {
         world.batchSizes.clear();
         assertEquals(0, scored(prompt).cached);
         assertEquals(PromptScores.MOST_PART, Collections.max(world.batchSizes));
-        prompt.set(161, StageModel.END);
+        prompt.set(161, HashModel.END);
         assertEquals(160, scored(prompt).cached);
-        prompt.set(160, StageModel.END);
+        prompt.set(160, HashModel.END);
         assertEquals(144, scored(prompt).cached);
         assertEquals(199, latest().scores.size());
     }

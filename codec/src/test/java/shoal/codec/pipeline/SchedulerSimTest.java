@@ -80,7 +80,7 @@ class SchedulerSimTest {
             world.check("seed " + seed);
         }
         for (ServingWorld.Answer answer : world.answers.values()) {
-            List<Integer> expected = StageModel.undisturbed(answer.request, stages);
+            List<Integer> expected = ServingWorld.undisturbed(answer.request, stages);
             assertTrue(answer.end.matches("LENGTH|EOS|STOP|CANCELLED.*"), () -> "seed " + seed + ": " + answer.end);
             assertEquals(expected.subList(0, answer.tokens.size()), answer.tokens, "seed " + seed);
         }
@@ -183,7 +183,7 @@ class SchedulerSimTest {
             replayed[copies] = world.scheduler.replayedPositions();
             assertEquals(copies == 1, world.scheduler.takenUpPositions() >= 4 * 192, "taken up");
         }
-        assertTrue(replayed[1] <= 4 * (2 * StageModel.PAGE), "with copies were replayed " + replayed[1]);
+        assertTrue(replayed[1] <= 4 * (2 * PagePool.PAGE_POSITIONS), "with copies were replayed " + replayed[1]);
         assertTrue(replayed[0] >= 4 * 200, "without were replayed " + replayed[0]);
     }
 

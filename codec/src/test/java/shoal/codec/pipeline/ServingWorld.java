@@ -16,7 +16,10 @@ import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.serving.world.HashModel;
+import shoal.codec.serving.world.StageModel;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 import shoal.codec.wire.BatchHead;
@@ -91,7 +94,7 @@ final class ServingWorld {
     /** Whether stages are said to have been tried already. */
     boolean tried;
 
-    Set<Integer> endTokens = Set.of(StageModel.END);
+    Set<Integer> endTokens = Set.of(HashModel.END);
     int recoveries;
     int mostUnderWay;
     long prefillTokens;
@@ -155,7 +158,7 @@ final class ServingWorld {
             }
             if (isIts) {
                 List<Integer> said = expected.computeIfAbsent(
-                        answer.request.session(), _ -> StageModel.undisturbed(answer.request, stages));
+                        answer.request.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
                 int from = Math.min(said.size(), tokens.length - prompt.size());
                 return said.subList(from, Math.min(said.size(), from + most)).stream()
                         .mapToInt(token -> random.nextDouble() < rightGuesses ? token : 1)
@@ -174,7 +177,7 @@ final class ServingWorld {
     private void guessLater(Scheduler.Effect.Guess wish) {
         Answer answer = answers.get(wish.session());
         List<Integer> said =
-                expected.computeIfAbsent(wish.session(), _ -> StageModel.undisturbed(answer.request, stages));
+                expected.computeIfAbsent(wish.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
         int from = Math.min(said.size(), wish.tokens().size() - answer.request.promptSize());
         List<Integer> guesses = said.subList(from, Math.min(said.size(), from + wish.most())).stream()
                 .map(token -> random.nextDouble() < rightGuesses ? token : 1)
@@ -188,7 +191,7 @@ final class ServingWorld {
 
     /** The second of four stages has attention layers only. */
     private StageModel machine(int slot) {
-        var machine = new StageModel(slot, stages, logBytes);
+        var machine = new StageModel(new LayerRange(slot, slot), slot == stages - 1, logBytes);
         machine.recurrent = snapshotPages > 0 && (slot != 1 || stages < 4);
         everyMachine.add(machine);
         return machine;
@@ -287,7 +290,7 @@ final class ServingWorld {
     List<Integer> randomPrompt(int size) {
         var prompt = new ArrayList<Integer>();
         for (int i = 0; i < size; i++) {
-            prompt.add(1 + random.nextInt(StageModel.VOCABULARY - 1));
+            prompt.add(1 + random.nextInt(HashModel.VOCABULARY - 1));
         }
         return prompt;
     }
@@ -331,14 +334,14 @@ final class ServingWorld {
         var told = new HashMap<Long, Integer>();
         dead.copy().forEach((session, inputs) -> {
             int pages = 0;
-            while (pages < inputs.size() / StageModel.PAGE && random.nextDouble() < copies) {
+            while (pages < inputs.size() / PagePool.PAGE_POSITIONS && random.nextDouble() < copies) {
                 pages++;
             }
             if (pages > 0) {
-                pages = dead.recurrent ? inputs.size() / StageModel.PAGE : pages;
-                told.put(session, pages * StageModel.PAGE);
+                pages = dead.recurrent ? inputs.size() / PagePool.PAGE_POSITIONS : pages;
+                told.put(session, pages * PagePool.PAGE_POSITIONS);
                 if (random.nextDouble() >= copiesLost) {
-                    held.put(session, inputs.subList(0, pages * StageModel.PAGE));
+                    held.put(session, inputs.subList(0, pages * PagePool.PAGE_POSITIONS));
                 }
             }
         });
@@ -445,7 +448,7 @@ final class ServingWorld {
         Answer answer = answers.get(session);
         assertEquals("", answer.end, "a second end of " + session);
         if (answer.request.scorePrompt() && (how.equals("EOS") || !answer.tokens.isEmpty())) {
-            assertEquals(StageModel.scores(answer.request.tokens(), stages), answer.scores, "scores of " + session);
+            assertEquals(HashModel.scores(answer.request.tokens(), stages), answer.scores, "scores of " + session);
         }
         answer.end = how;
         answer.endNanos = simulation.nowNanos();
@@ -531,7 +534,7 @@ final class ServingWorld {
     void check(String about) {
         simulation.runFor(Duration.ofSeconds(5)); // what is under way arrives
         for (Answer answer : answers.values()) {
-            List<Integer> expected = StageModel.undisturbed(answer.request, stages);
+            List<Integer> expected = ServingWorld.undisturbed(answer.request, stages);
             boolean wasWhole = answer.end.equals("LENGTH") || answer.end.equals("EOS");
             assertEquals(
                     wasWhole ? expected : expected.subList(0, Math.min(expected.size(), answer.tokens.size())),
@@ -544,11 +547,16 @@ final class ServingWorld {
         for (StageModel machine : machines) {
             assertTrue(
                     machine.sessions().size() <= kept,
-                    about + ": stage " + machine.slot + " holds " + machine.sessions() + ", kept are " + kept);
+                    about + ": a stage holds " + machine.sessions() + ", kept are " + kept);
         }
     }
 
     void runUntil(BooleanSupplier condition) {
         simulation.runUntil(condition, Duration.ofHours(3));
+    }
+
+    static List<Integer> undisturbed(Scheduler.Request request, int stages) {
+        int most = request.maxTokens() - (request.tokens().size() - request.promptSize());
+        return HashModel.undisturbed(request.tokens(), _ -> 0, most, request.endTokens(), request.sampling(), stages);
     }
 }

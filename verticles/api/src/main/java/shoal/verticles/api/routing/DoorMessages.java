@@ -28,6 +28,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.bus.Local;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -37,6 +39,14 @@ import tools.jackson.databind.json.JsonMapper;
 final class DoorMessages {
     private static final int MAX_TEXT = Frame.DoorMessage.MAX_BYTES;
     private static final int MAX_ITEMS = Frame.Generate.MAX_PROMPT_BYTES;
+
+    /** An image in a conversation is one long string. */
+    private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
+                    .streamReadConstraints(StreamReadConstraints.builder()
+                            .maxStringLength(MAX_TEXT)
+                            .build())
+                    .build())
+            .build();
 
     /** The ordinal is the number on the wire. */
     private enum Kind {
@@ -152,8 +162,7 @@ final class DoorMessages {
                 out.putByte(2).putText(gap.before()).putText(gap.after());
                 putList(gap.excerpts(), each -> out.putText(each.name()).putText(each.text()));
             }
-            case Local.Prompt.Chat chat ->
-                out.putByte(3).putSizedBytes(JsonMapper.shared().writeValueAsBytes(chat));
+            case Local.Prompt.Chat chat -> out.putByte(3).putSizedBytes(JSON.writeValueAsBytes(chat));
             case Local.Prompt.Journalled(Frame.JournalBegun begun) ->
                 out.putByte(4).putSizedBytes(FrameEncoder.toBytes(begun));
         }
@@ -282,7 +291,7 @@ final class DoorMessages {
                 case 1 -> new Local.Prompt.Tokens(list(this::number));
                 case 2 ->
                     new Local.Prompt.Gap(text(), text(), list(() -> new Local.Prompt.Gap.Excerpt(text(), text())));
-                case 3 -> JsonMapper.shared().readValue(bytes(), Local.Prompt.Chat.class);
+                case 3 -> JSON.readValue(bytes(), Local.Prompt.Chat.class);
                 default -> {
                     var frames = new ArrayList<Frame>();
                     new FrameDecoder(StreamKind.JOURNAL).feed(ByteBuffer.wrap(bytes()), frames::add);

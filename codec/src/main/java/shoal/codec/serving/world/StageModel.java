@@ -1,8 +1,8 @@
-package shoal.codec.pipeline;
-
-import static org.junit.jupiter.api.Assertions.assertTrue;
+package shoal.codec.serving.world;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -10,7 +10,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
+import shoal.codec.pipeline.ReplayLog;
+import shoal.codec.pipeline.SnapshotPlan;
+import shoal.codec.pipeline.StageLedger;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
@@ -19,31 +26,33 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
 /**
- * A machine that runs one stage of an invented model: the output at a position is a chained hash of all inputs up to it, so a key or value that
- * is missing, stale or another sequence's shows in the tokens. What it decides it decides with the real ledger and the real log.
+ * One stage of a {@link HashModel}. It decides with the real {@link StageLedger} and {@link ReplayLog}. Its public fields are for a
+ * simulation to set and to read.
  */
-final class StageModel {
-    static final int VOCABULARY = 97;
-    static final int END = 0;
-    static final int PAGE = PagePool.PAGE_POSITIONS;
+public final class StageModel {
+    private static final int PAGE = PageHashes.PAGE_POSITIONS;
 
     private static final int ROW_BYTES = 8;
     private static final int HIDDEN = 2;
 
-    final int slot;
-    final int stages;
-    boolean alive = true;
-    boolean knowsScoring = true;
-    int batches;
+    private final LayerRange layers;
+    private final boolean isLast;
+
+    /** As in {@link HashModel#append}. */
+    int error;
+
+    public boolean alive = true;
+    public boolean knowsScoring = true;
+    public int batches;
 
     /** Whether it can go back only to snapshots. */
-    boolean recurrent;
+    public boolean recurrent;
 
     /** Micro-batches that it refused only for want of a snapshot. */
-    int refusals;
+    public int refusals;
 
     /** The most live states and snapshots that it held at once. */
-    int mostStates;
+    public int mostStates;
 
     private final Map<Long, Set<Integer>> snapshots = new HashMap<>();
 
@@ -51,7 +60,7 @@ final class StageModel {
     private final Map<Long, List<Long>> finals = new HashMap<>();
 
     /** What it was sent of the stage that it stands by for: inputs of each session. */
-    Map<Long, List<Long>> shelf = Map.of();
+    public Map<Long, List<Long>> shelf = Map.of();
 
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
@@ -59,32 +68,48 @@ final class StageModel {
     private final Map<Long, Frame.OpenSequence> opened = new HashMap<>();
     private final Map<Long, List<Integer>> histories = new HashMap<>();
 
-    StageModel(int slot, int stages, long logBytes) {
-        this.slot = slot;
-        this.stages = stages;
-        this.log = new ReplayLog(logBytes);
+    /** The values of images that the next micro-batch takes, by their rows. */
+    private final Map<Integer, Integer> images = new HashMap<>();
+
+    private int imagesOf;
+
+    public StageModel(LayerRange layers, boolean isLast, long logBytes) {
+        this.layers = layers;
+        this.isLast = isLast;
+        log = new ReplayLog(logBytes);
     }
 
-    void join(Epoch epoch) {
+    public void join(Epoch epoch) {
         ledger.join(epoch);
     }
 
-    Set<Long> sessions() {
+    /** Null unless the stage holds so many positions of the session. */
+    @Nullable List<Long> cache(long session, int positions) {
+        return ledger.length(session) < positions
+                ? null
+                : List.copyOf(inputs.getOrDefault(session, List.of()).subList(0, positions));
+    }
+
+    void restore(long session, List<Long> cache) {
+        inputs.put(session, new ArrayList<>(cache));
+        ledger.restored(session, cache.size());
+    }
+
+    public Set<Long> sessions() {
         return inputs.keySet();
     }
 
-    boolean isLast() {
-        return slot == stages - 1;
-    }
-
     /** Takes a frame; what is to be sent goes to the next stage or to the coordinator. */
-    void take(Frame frame, int micros, Consumer<Frame> toNext, Consumer<Frame> toCoordinator) {
+    public void take(Frame frame, int micros, Consumer<Frame> toNext, Consumer<Frame> toCoordinator) {
         switch (frame) {
             case Frame.TokenBatch(BatchHead head, List<Integer> tokens) -> {
                 if (ledger.take(head)) {
                     work(
                             head,
-                            tokens.stream().map(Integer::longValue).toList(),
+                            IntStream.range(0, tokens.size())
+                                    .mapToObj(row -> (long) tokens.get(row)
+                                            + (head.number() == imagesOf ? images.getOrDefault(row, 0) : 0))
+                                    .toList(),
                             List.of(),
                             micros,
                             toNext,
@@ -105,7 +130,7 @@ final class StageModel {
                 if (!ledger.isOf(open.epoch())) {
                     return;
                 }
-                if (isLast()) {
+                if (isLast) {
                     opened.put(open.session(), open);
                     histories.put(open.session(), new ArrayList<>());
                 } else {
@@ -116,7 +141,7 @@ final class StageModel {
                 if (!ledger.isOf(tokens.epoch())) {
                     return;
                 }
-                if (isLast()) {
+                if (isLast) {
                     List<Integer> history = histories.get(tokens.session());
                     if (history != null && history.size() >= tokens.firstPosition()) {
                         history.subList(tokens.firstPosition(), history.size()).clear();
@@ -124,6 +149,17 @@ final class StageModel {
                     }
                 } else {
                     toNext.accept(tokens.next());
+                }
+            }
+            case Frame.PictureRows rows -> {
+                if (rows.microBatch() != imagesOf) {
+                    images.clear();
+                    imagesOf = rows.microBatch();
+                }
+                FloatBuffer values =
+                        rows.values().duplicate().order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer();
+                for (int row = 0; row < values.limit(); row++) {
+                    images.put(rows.firstRow() + row, (int) values.get(row));
                 }
             }
             case Frame.Replay(BatchHead head) -> {
@@ -168,7 +204,7 @@ final class StageModel {
                 head.number(),
                 sessions,
                 ErrorCode.NOT_FOUND,
-                "stage " + slot + ": " + why);
+                "layers " + layers + ": " + why);
     }
 
     private void work(
@@ -192,16 +228,16 @@ final class StageModel {
             List<Long> own = inputs.computeIfAbsent(slice.session(), _ -> new ArrayList<>());
             if (slice.parent() != 0) {
                 own.clear();
-                own.addAll(inputs.get(slice.parent()).subList(0, slice.firstPosition()));
+                own.addAll(inputs.getOrDefault(slice.parent(), List.of()).subList(0, slice.firstPosition()));
                 log.fork(slice.parent(), slice.session(), slice.firstPosition());
             }
             own.subList(slice.firstPosition(), own.size()).clear();
             snapshot(slice);
             int from = out.position();
             for (int i = 0; i < slice.tokenCount(); i++) {
-                out.putLong(append(slot, own, rows.get(row++)));
+                out.putLong(HashModel.append(layers, own, rows.get(row++), error));
             }
-            if (!isLast()) {
+            if (!isLast) {
                 log.write(
                         slice.session(),
                         slice.firstPosition(),
@@ -222,10 +258,10 @@ final class StageModel {
     }
 
     private void checkFinals(Slice slice) {
-        List<Long> own = inputs.get(slice.session());
+        List<Long> own = inputs.getOrDefault(slice.session(), List.of());
         List<Long> known = finals.computeIfAbsent(slice.session(), _ -> new ArrayList<>());
         for (int position = slice.firstPosition(); position < Math.min(slice.end(), known.size()); position++) {
-            assertTrue(
+            Violation.unless(
                     known.get(position).equals(own.get(position)) || isGuess(slice, position),
                     "a final position was replaced");
         }
@@ -241,14 +277,14 @@ final class StageModel {
 
     private boolean resumes(long session, int position) {
         return !recurrent
-                || inputs.get(session).size() == position
+                || inputs.getOrDefault(session, List.of()).size() == position
                 || snapshots.getOrDefault(session, Set.of()).contains(position);
     }
 
     private void snapshot(Slice slice) {
-        assertTrue(
+        Violation.unless(
                 slice.snapshots().size() <= SnapshotPlan.MOST + slice.drafted().size() + slice.unverified(),
-                slice::toString);
+                "too many snapshots");
         Set<Integer> before = snapshots.getOrDefault(slice.parent() == 0 ? slice.session() : slice.parent(), Set.of());
         var after = new HashSet<>(slice.snapshots());
         after.removeIf(length -> length < slice.firstPosition() && !before.contains(length));
@@ -268,7 +304,7 @@ final class StageModel {
     }
 
     /** Whole pages that are final, of each session. */
-    Map<Long, List<Long>> copy() {
+    public Map<Long, List<Long>> copy() {
         var copy = new HashMap<Long, List<Long>>();
         inputs.forEach((session, all) -> {
             int confirmed = ledger.confirmed(session);
@@ -310,7 +346,12 @@ final class StageModel {
                     long logits = out.getLong((end - slice.end() + position - 1) * ROW_BYTES);
                     int token = history.get(position);
                     tokens.add(new Frame.SampledToken(
-                            slice.session(), position, token, score(logits, token), List.of(), SamplingState.START));
+                            slice.session(),
+                            position,
+                            token,
+                            HashModel.score(logits, token),
+                            List.of(),
+                            SamplingState.START));
                 }
                 continue;
             }
@@ -319,10 +360,10 @@ final class StageModel {
                 int token;
                 if (looksBack) {
                     history.subList(known + i, history.size()).clear();
-                    token = token(logits, history);
+                    token = HashModel.token(logits, how.sampling(), history);
                     history.add(token);
                 } else {
-                    token = token(logits, List.of());
+                    token = HashModel.token(logits, how.sampling(), List.of());
                 }
                 tokens.add(
                         new Frame.SampledToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
@@ -335,71 +376,5 @@ final class StageModel {
                 unknown.isEmpty()
                         ? new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), times, tokens)
                         : failed(head, unknown, "how to sample is not known"));
-    }
-
-    // -------------------------------------------------------------------------------- the model, as it should be
-
-    /** Adds a position to what a stage holds of a sequence, and gives its output. */
-    private static long append(int slot, List<Long> held, long input) {
-        held.add(mix(held.isEmpty() ? slot : held.getLast(), input + held.size()));
-        return held.getLast();
-    }
-
-    private static float score(long output, int token) {
-        return -(mix(output, token) >>> 44);
-    }
-
-    /** The log probability of each token but the first, computed in one piece. */
-    static List<Float> scores(List<Integer> prompt, int stages) {
-        List<Long> rows = prompt.stream().map(Integer::longValue).toList();
-        for (int stage = 0; stage < stages; stage++) {
-            var held = new ArrayList<Long>();
-            for (long row : rows) {
-                append(stage, held, row);
-            }
-            rows = held;
-        }
-        var scores = new ArrayList<Float>();
-        for (int position = 1; position < prompt.size(); position++) {
-            scores.add(score(rows.get(position - 1), prompt.get(position)));
-        }
-        return scores;
-    }
-
-    private static int token(long output, List<Integer> history) {
-        return (int) Long.remainderUnsigned(mix(output, history.hashCode()), VOCABULARY);
-    }
-
-    private static long mix(long value, long more) {
-        long hash = (value ^ more * 0x9e3779b97f4a7c15L) * 0xbf58476d1ce4e5b9L;
-        hash ^= hash >>> 31;
-        return hash * 0x94d049bb133111ebL;
-    }
-
-    /** What the model says behind a prompt, computed in one piece. */
-    static List<Integer> undisturbed(Scheduler.Request request, int stages) {
-        var tokens = new ArrayList<>(request.tokens());
-        List<List<Long>> inputs = new ArrayList<>();
-        for (int i = 0; i < stages; i++) {
-            inputs.add(new ArrayList<>());
-        }
-        var said = new ArrayList<Integer>();
-        int fed = 0;
-        while (tokens.size() - request.promptSize() < request.maxTokens()) {
-            long value = 0;
-            for (; fed < tokens.size(); fed++) {
-                value = tokens.get(fed);
-                for (int stage = 0; stage < stages; stage++) {
-                    value = append(stage, inputs.get(stage), value);
-                }
-            }
-            int token = token(value, request.sampling().needsHistory() ? tokens : List.of());
-            if (request.endTokens().contains(token)) {
-                break;
-            }
-            tokens.add(token);
-            said.add(token);
-        }
-        return said;
     }
 }

@@ -1,0 +1,323 @@
+package shoal.codec.serving.world;
+
+import java.time.Duration;
+import java.util.AbstractList;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Privacy;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.sim.Simulation;
+
+/**
+ * A swarm's bad minute, from one seed. Machines start, clients ask, faults come and go. Throughout, and at the end, this must hold:
+ *
+ * <ul>
+ *   <li>An answer whose own machine lives ends once, and whole. Its tokens are the undisturbed ones, unless it says that it is inexact.
+ *   <li>Soon after the last fault one coordinator leads, and every machine's clients are served.
+ *   <li>No request, audit, stage or sequence is left over, no inexact prefix is kept as exact, and no stranger sees a token.
+ *   <li>A single machine that dies, sleeps or is cut off deposes no other. With a spare at hand it holds answers up for 2 s if it dies,
+ *       and for 5 s if it falls silent.
+ * </ul>
+ *
+ * <p>The method is FoundationDB's (Zhou et al., SIGMOD 2021, section 4).
+ */
+public final class Cluster {
+    private static final Duration RECOVERY = Duration.ofSeconds(45);
+
+    /**
+     * @param violation null if all held
+     * @param story what happened, one event a line
+     */
+    public record Outcome(
+            long seed,
+            @Nullable String violation,
+            List<String> story,
+            int answers,
+            int faults,
+            int takeovers,
+            Duration virtualTime) {}
+
+    final Simulation simulation;
+    final RandomGenerator random;
+    final Scenario scenario;
+    final SimStreams streams;
+    final List<SimHost> hosts = new ArrayList<>();
+    final ModelParts parts;
+
+    /** Whether coordinators have been told of the first machine's inexact helpers. */
+    boolean mayBeHelped;
+
+    private final Map<NodeId, SimHost> byId = new HashMap<>();
+    private final List<SimAnswer> answers = new ArrayList<>();
+    private final List<Map.Entry<Long, String>> story = new ArrayList<>();
+    private boolean isHelped;
+
+    /** The leader that the scenario's only fault gives no reason to step down. */
+    private @Nullable SimHost rightful;
+
+    private @Nullable SimHost victim;
+    private long allowedPauseNanos = Long.MAX_VALUE;
+
+    private Cluster(long seed) {
+        simulation = Simulation.of(seed);
+        random = simulation.random("cluster", 0);
+        scenario = Scenario.draw(simulation.random("scenario", 0));
+        streams = new SimStreams(simulation, scenario.hosts().size(), scenario.mostDelayMicros());
+        scenario.hosts().forEach(spec -> hosts.add(new SimHost(this, hosts.size(), spec)));
+        hosts.forEach(host -> byId.put(host.id, host));
+        Set<NodeId> trusted = hosts.stream()
+                .filter(host -> !host.spec.stranger())
+                .map(host -> host.id)
+                .collect(Collectors.toSet());
+        parts = new ModelParts(
+                IntStream.range(0, Scenario.LAYERS)
+                        .mapToObj(layer -> new LayerRange(layer, layer))
+                        .toList(),
+                Collections.nCopies(Scenario.LAYERS, SimPlanner.LAYER_BYTES),
+                CutCosts.NONE,
+                scenario.has(Scenario.Trait.PRIVATE_LAYERS)
+                        ? new Privacy(trusted, Set.of(0, Scenario.LAYERS - 1))
+                        : Privacy.NONE);
+    }
+
+    public static Outcome run(long seed) {
+        var cluster = new Cluster(seed);
+        String violation = null;
+        try {
+            cluster.play();
+        } catch (Violation broken) {
+            violation = broken.getMessage();
+        } catch (RuntimeException | AssertionError fault) {
+            violation = fault + " at "
+                    + Arrays.stream(fault.getStackTrace())
+                            .filter(frame -> frame.getClassName().startsWith("shoal."))
+                            .limit(3)
+                            .toList();
+        }
+        return cluster.outcome(violation);
+    }
+
+    private void play() {
+        tell("machines " + scenario.hosts() + ", features " + scenario.traits());
+        hosts.forEach(host -> host.start(host.number == 0));
+        await(() -> leader() != null, "the swarm does not start");
+        simulation.runFor(Duration.ofMillis(random.nextInt(4) == 0 ? 16_000 : 2_000));
+        var faults = new SimFaults(this);
+        int lastMillis = 0;
+        for (Scenario.Fault fault : scenario.faults()) {
+            later(fault.atMillis(), () -> strike(faults, fault));
+            later(fault.atMillis() - random.nextInt(500), this::ask);
+            later(fault.atMillis() + random.nextInt(fault.forMillis()), this::ask);
+            later(fault.atMillis() + fault.forMillis() - random.nextInt(100), this::ask);
+            lastMillis = Math.max(lastMillis, fault.atMillis() + fault.forMillis());
+        }
+        later(0, this::ask);
+        if (scenario.has(Scenario.Trait.GROUPS)) {
+            later(random.nextInt(lastMillis), () -> help(random.nextInt(100, 3_000)));
+        }
+        simulation.runFor(Duration.ofMillis(lastMillis));
+        await(() -> leader() != null && allOver(), "the swarm does not serve again");
+        for (SimAnswer answer : answers) {
+            Violation.unless(
+                    answer.door == victim || answer.longestPauseNanos <= allowedPauseNanos,
+                    answer + " pauses for " + answer.longestPauseNanos / 1_000_000 + " ms, with a spare at hand");
+        }
+        hosts.stream().filter(SimAnswer::mayAsk).forEach(door -> ask(door, 3));
+        await(this::allOver, "not every machine is served");
+        await(this::isTidy, "something is left over");
+    }
+
+    private void later(int millis, Runnable action) {
+        simulation.after(Duration.ofMillis(millis), action);
+    }
+
+    private void await(BooleanSupplier condition, String otherwise) {
+        long end = simulation.nowNanos() + RECOVERY.toNanos();
+        while (!condition.getAsBoolean()) {
+            if (simulation.nowNanos() > end) {
+                throw new Violation(otherwise + " within " + RECOVERY.toSeconds() + " s; open are "
+                        + answers.stream().filter(answer -> !answer.isOver()).toList());
+            }
+            simulation.runFor(Duration.ofMillis(200));
+        }
+    }
+
+    /** Null unless exactly one coordinator leads, and has a pipeline. */
+    private @Nullable SimHost leader() {
+        List<SimHost> all = hosts.stream().filter(SimHost::leads).toList();
+        return all.size() == 1 && all.getFirst().coordinator().state.ready() != null ? all.getFirst() : null;
+    }
+
+    private boolean allOver() {
+        return answers.stream().allMatch(SimAnswer::isOver);
+    }
+
+    private boolean isTidy() {
+        SimHost leader = leader();
+        Engine engine = leader == null ? null : leader.coordinator().state.engine();
+        return engine != null
+                && hosts.stream()
+                        .filter(host -> !host.process().isDead())
+                        .allMatch(host ->
+                                (!host.spec.coordinates() || host.coordinator().isIdle())
+                                        && (host.spec.layers() == 0
+                                                || host.node()
+                                                        .holdsOnly(
+                                                                engine.number(),
+                                                                engine.load()
+                                                                        .scheduler()
+                                                                        .kept())));
+    }
+
+    private void strike(SimFaults faults, Scenario.Fault fault) {
+        SimHost leader = leader();
+        SimHost host = fault.host() >= 0 ? hosts.get(fault.host()) : leader == null ? hosts.getFirst() : leader;
+        boolean isAlone = fault.kind() != Scenario.Kind.PARTITION && fault.kind() != Scenario.Kind.ONE_WAY;
+        if (scenario.faults().size() == 1 && isAlone && leader != null && faults.canSpare(host) && !hasLiar()) {
+            victim = host;
+            rightful = host == leader ? null : leader;
+            if (!scenario.audits()
+                    && hasSpareFor(
+                            host,
+                            Objects.requireNonNull(leader.coordinator().state.ready()))) {
+                boolean dies = fault.kind() == Scenario.Kind.KILL || fault.kind() == Scenario.Kind.RESTART;
+                allowedPauseNanos = Duration.ofSeconds(dies ? 2 : 5).toNanos();
+            }
+        }
+        faults.begin(fault, host);
+    }
+
+    private boolean hasSpareFor(SimHost host, Pipeline pipeline) {
+        return pipeline.rangesOf(host.id)
+                .allMatch(layers -> hosts.stream()
+                        .anyMatch(other -> other != host
+                                && other.spec.layers() > 0
+                                && other.node().loaded.contains(layers)));
+    }
+
+    void steppedDown(SimHost host) {
+        host.tell("steps down");
+        Violation.unless(host != rightful, host + " is deposed, though only " + victim + " was away");
+    }
+
+    private void ask() {
+        SimHost door = hosts.get(random.nextInt(hosts.size()));
+        if (SimAnswer.mayAsk(door)) {
+            SimAnswer answer = ask(door, random.nextInt(10, 50));
+            if (random.nextInt(8) == 0) {
+                door.process().after(random.nextInt(2_000), answer::cancel);
+            }
+        }
+    }
+
+    private SimAnswer ask(SimHost door, int tokens) {
+        var answer = new SimAnswer(door, "answer " + (answers.size() + 1), tokens);
+        answers.add(answer);
+        answer.begin();
+        return answer;
+    }
+
+    /** As in the product, coordinators know of inexact helpers before they begin, and until they have ended. */
+    private void help(int millis) {
+        tellOfHelpers(true);
+        isHelped = true;
+        later(millis, () -> {
+            isHelped = false;
+            tellOfHelpers(false);
+        });
+    }
+
+    private void tellOfHelpers(boolean may) {
+        hosts.getFirst().tell(may ? "gets inexact helpers" : "computes alone again");
+        mayBeHelped = may;
+        hosts.stream()
+                .filter(host -> host.spec.coordinates())
+                .forEach(host -> host.process().run(() -> {
+                    host.coordinator().mayBeHelped = may;
+                    host.coordinator().feed(new EngineInput.HelpersChanged());
+                }));
+    }
+
+    boolean isHelped(SimHost host) {
+        return isHelped && host.number == 0;
+    }
+
+    boolean hasLiar() {
+        return scenario.hosts().stream().anyMatch(Scenario.Host::lies);
+    }
+
+    /** Drafts that are mostly right. */
+    List<Integer> draft(List<Integer> tokens, int most) {
+        for (SimAnswer answer : answers) {
+            int done = tokens.size() - answer.prompt.size();
+            if (done >= 0
+                    && done < answer.expected.size()
+                    && tokens.subList(0, answer.prompt.size()).equals(answer.prompt)) {
+                return answer.expected.stream()
+                        .skip(done)
+                        .limit(most)
+                        .map(token -> random.nextInt(4) == 0 ? 1 : token)
+                        .toList();
+            }
+        }
+        return List.of();
+    }
+
+    SimHost host(NodeId id) {
+        return Objects.requireNonNull(byId.get(id));
+    }
+
+    void tell(String what) {
+        story.add(Map.entry(simulation.nowNanos(), what));
+    }
+
+    private Outcome outcome(@Nullable String violation) {
+        // Lines are written only when they are read, since most stories never are.
+        List<String> lines = new AbstractList<>() {
+            @Override
+            public String get(int index) {
+                String line = story.get(index).getValue();
+                for (SimHost host : hosts) {
+                    line = line.replace(host.id.toShortHex(), host.toString());
+                }
+                return String.format(
+                        Locale.ROOT, "%7.3f s  %s", story.get(index).getKey() / 1e9, line);
+            }
+
+            @Override
+            public int size() {
+                return story.size();
+            }
+        };
+        long takeovers = story.stream()
+                        .filter(event -> event.getValue().contains(" leads under "))
+                        .count()
+                - 1;
+        return new Outcome(
+                simulation.seed(),
+                violation,
+                lines,
+                answers.size(),
+                scenario.faults().size(),
+                (int) takeovers,
+                Duration.ofNanos(simulation.nowNanos()));
+    }
+}

@@ -1,0 +1,130 @@
+package shoal.codec.serving.world;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+
+/**
+ * What one seed draws: the machines, the features and the faults.
+ *
+ * @param mostDelayMicros of a message between two machines
+ * @param faults in the order of their times
+ */
+record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<Fault> faults) {
+    static final int LAYERS = 6;
+
+    /** Faults begin within this time after the swarm first stands. */
+    private static final int FAULT_WINDOW_MILLIS = 8_000;
+
+    /**
+     * @param layers how many it has memory for; 0 if it runs no node
+     * @param older whether its node knows no leases and no running ahead
+     * @param order of its sums
+     */
+    record Host(
+            String name, int layers, boolean coordinates, boolean older, boolean stranger, boolean lies, String order) {
+        static final String USUAL_ORDER = "cpu";
+
+        @Override
+        public String toString() {
+            return name + " (" + layers + " layers" + (coordinates ? ", coordinates" : "") + (older ? ", older" : "")
+                    + (stranger ? ", stranger" : "") + (lies ? ", lies" : "")
+                    + (order.equals(USUAL_ORDER) ? "" : ", " + order) + ")";
+        }
+    }
+
+    enum Trait {
+        AUDITS,
+        /** Tokens wait for their audit, and a node may lie. */
+        HELD_AUDITS,
+        /** Tensor-parallel workers with a reduction order of their own come and go. */
+        GROUPS,
+        PREFIXES,
+        DRAFTS,
+        DRAFT_MODEL,
+        EXPERTS,
+        IMAGES,
+        PRIVATE_LAYERS,
+        OLDER_PEERS,
+        OTHER_ORDERS
+    }
+
+    enum Kind {
+        KILL,
+        RESTART,
+        /** A restart after a death that nobody is told of. */
+        POWER_CUT,
+        FREEZE,
+        SLEEP,
+        CUT_OFF,
+        PARTITION,
+        ONE_WAY,
+        NEW_ADDRESS,
+        FULL_DISK
+    }
+
+    /**
+     * @param host its number; negative for whichever leads then
+     * @param others a bit for each host on its side of a partition, or for each that cannot hear it
+     */
+    record Fault(int atMillis, int forMillis, Kind kind, int host, int others) {}
+
+    boolean has(Trait trait) {
+        return traits.contains(trait);
+    }
+
+    boolean audits() {
+        return has(Trait.AUDITS) || has(Trait.HELD_AUDITS);
+    }
+
+    /** Whether all nodes compute the same bits, lies apart. */
+    boolean isExact() {
+        return !has(Trait.GROUPS) && !has(Trait.OTHER_ORDERS);
+    }
+
+    static Scenario draw(RandomGenerator random) {
+        var traits = EnumSet.noneOf(Trait.class);
+        Arrays.stream(Trait.values()).filter(_ -> random.nextInt(5) == 0).forEach(traits::add);
+        if (traits.contains(Trait.AUDITS) || traits.contains(Trait.HELD_AUDITS)) {
+            traits.remove(Trait.GROUPS);
+        }
+        if (traits.contains(Trait.HELD_AUDITS)) {
+            traits.removeAll(Set.of(Trait.IMAGES, Trait.OTHER_ORDERS)); // Both would hide a lie.
+        }
+        List<Host> hosts = hosts(random, traits);
+        List<Fault> faults = IntStream.range(0, random.nextBoolean() ? 1 : random.nextInt(2, 6))
+                .mapToObj(_ -> new Fault(
+                        random.nextInt(500, FAULT_WINDOW_MILLIS),
+                        random.nextBoolean() ? random.nextInt(100, 4_000) : random.nextInt(4_000, 16_000),
+                        Kind.values()[random.nextInt(Kind.values().length)],
+                        random.nextInt(3) == 0 ? -1 : random.nextInt(hosts.size()),
+                        random.nextInt()))
+                .sorted(Comparator.comparingInt(Fault::atMillis))
+                .toList();
+        return new Scenario(hosts, traits, random.nextInt(4) == 0 ? 20_000 : 1_000, faults);
+    }
+
+    /** The first two hosts can hold the model between them, and are trusted, honest and of today's version. */
+    private static List<Host> hosts(RandomGenerator random, Set<Trait> traits) {
+        var hosts = new ArrayList<Host>();
+        for (String name : List.of("ada", "bob", "cyd", "dan", "eve").subList(0, random.nextInt(2, 6))) {
+            boolean mayBeOdd = hosts.size() >= 2;
+            boolean older = mayBeOdd && traits.contains(Trait.OLDER_PEERS) && random.nextBoolean();
+            boolean stranger = mayBeOdd && traits.contains(Trait.PRIVATE_LAYERS) && random.nextBoolean();
+            hosts.add(new Host(
+                    name,
+                    random.nextInt(mayBeOdd ? 0 : LAYERS / 2, LAYERS + 1),
+                    hosts.size() < 2 || !older && !stranger && random.nextInt(3) > 0,
+                    older,
+                    stranger,
+                    hosts.size() == 2 && traits.contains(Trait.HELD_AUDITS) && random.nextBoolean(),
+                    traits.contains(Trait.OTHER_ORDERS) && random.nextInt(3) == 0 ? "gpu" : Host.USUAL_ORDER));
+        }
+        return hosts;
+    }
+}

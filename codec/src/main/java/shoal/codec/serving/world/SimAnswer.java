@@ -1,0 +1,285 @@
+package shoal.codec.serving.world;
+
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.base.PictureSpan;
+import shoal.codec.serving.AnswerOwner;
+import shoal.codec.serving.AnswerOwner.Effect;
+import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.RequestFeature;
+import shoal.codec.serving.world.SimStreams.End;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.Sampling;
+
+/** One client's answer: the real {@link AnswerOwner} at the client's machine, its attempts at coordinators, and what the client checks. */
+final class SimAnswer {
+    /** Long prompts begin alike for so many tokens, which are whole pages. */
+    static final int SHARED_TOKENS = 288;
+
+    final SimHost door;
+    final List<Integer> prompt;
+
+    /** What the model says if nothing happens. */
+    final List<Integer> expected;
+
+    /** The longest time that the client has waited for a token after its first. */
+    long longestPauseNanos;
+
+    private final Cluster cluster;
+    private final SimProcess process;
+    private final String name;
+    private final Sampling sampling;
+    private final Request.Audience audience;
+    private final Set<RequestFeature> features = EnumSet.noneOf(RequestFeature.class);
+    private final List<PictureSpan> images;
+    private final boolean resumable;
+    private final int maxTokens;
+
+    /** The client's stop text appears with so many tokens. */
+    private final int stopsAt;
+
+    private final Consumer<Input<RequestEvent>> owner;
+    private final List<Integer> received = new ArrayList<>();
+    private @Nullable End attempt;
+    private long lastTokenNanos;
+    private boolean over;
+
+    SimAnswer(SimHost door, String name, int maxTokens) {
+        this.door = door;
+        this.name = name;
+        this.maxTokens = maxTokens;
+        cluster = door.cluster;
+        process = door.process();
+        RandomGenerator random = cluster.random;
+        Scenario scenario = cluster.scenario;
+        var tokens = new ArrayList<Integer>();
+        if (scenario.has(Scenario.Trait.PREFIXES) || random.nextInt(8) == 0) {
+            IntStream.range(0, SHARED_TOKENS).forEach(position -> tokens.add(1 + position % 7));
+        }
+        random.ints(random.nextInt(8, 40), 1, HashModel.VOCABULARY).forEach(tokens::add);
+        prompt = List.copyOf(tokens);
+        images = scenario.has(Scenario.Trait.IMAGES) && random.nextBoolean()
+                ? List.of(new PictureSpan(
+                        2, 5, Hash256.sha256(new byte[] {(byte) random.nextInt(2)}), random.nextBoolean()))
+                : List.of();
+        Sampling seeded = Sampling.GREEDY.withSeed(random.nextLong());
+        sampling = random.nextInt(4) == 0 ? seeded.withPenalties(new Sampling.Penalties(-1, 1.1f, 0, 0)) : seeded;
+        audience = random.nextInt(4) == 0 ? Request.Audience.WHOLE : Request.Audience.STREAM;
+        resumable = random.nextBoolean();
+        if (scenario.has(Scenario.Trait.DRAFTS) || scenario.has(Scenario.Trait.DRAFT_MODEL)) {
+            features.add(RequestFeature.DRAFTS);
+        }
+        if (random.nextInt(8) == 0) {
+            features.add(RequestFeature.RECEIPT);
+        }
+        stopsAt = random.nextInt(4) == 0 ? random.nextInt(1, maxTokens + 1) : Integer.MAX_VALUE;
+        expected = HashModel.undisturbed(
+                prompt, this::imageAt, Math.min(maxTokens, stopsAt), Set.of(HashModel.END), sampling, Scenario.LAYERS);
+        owner = process.drive(new AnswerOwner<>(), new Input.Tick<>(), this::carryOut);
+    }
+
+    /** Whether the machine has a door. An older one forwards bytes, and owns no answer. */
+    static boolean mayAsk(SimHost door) {
+        return door.process().runs() && !door.spec.older() && !door.spec.stranger();
+    }
+
+    private int imageAt(int position) {
+        return images.stream()
+                .filter(image -> image.first() <= position && position < image.end())
+                .mapToInt(image -> 100 + Math.floorMod(image.content().hashCode(), 1000))
+                .sum();
+    }
+
+    void begin() {
+        door.tell("asks for " + name + ": " + prompt.size() + " + " + expected.size() + " tokens, " + audience + " "
+                + features + (images.isEmpty() ? "" : ", an image"));
+        owner.accept(new Input.Known<>(cluster.hosts.stream()
+                .filter(host -> host.spec.coordinates())
+                .map(host -> host.id)
+                .toList()));
+        owner.accept(new Input.Begin<>(null));
+    }
+
+    void cancel() {
+        if (!over) {
+            over = true;
+            door.tell("cancels " + name);
+            owner.accept(new Input.Cancel<>());
+        }
+    }
+
+    /** An answer whose own machine has died is over too. */
+    boolean isOver() {
+        return over || process.isDead();
+    }
+
+    @Override
+    public String toString() {
+        return name;
+    }
+
+    private void carryOut(Effect<RequestEvent> effect) {
+        switch (effect) {
+            case Effect.Start<RequestEvent>(int number, NodeId id, Progress progress) -> {
+                SimHost at = cluster.host(id);
+                door.tell("gives " + name + " to " + at + " after "
+                        + progress.tokens().size() + " tokens");
+                attempt = cluster.streams
+                        .open(door, at)
+                        .onClose(() -> owner.accept(new Input.Broken<>(number, "the stream broke")));
+                attempt.send(far -> new Attempt(at, far, number, progress).begin());
+            }
+            case Effect.Stop<RequestEvent> _ -> Objects.requireNonNull(attempt).close();
+            case Effect.Ask<RequestEvent>(NodeId id) -> {
+                SimHost at = cluster.host(id);
+                cluster.streams.<Duty>ask(
+                        door,
+                        at,
+                        reply -> reply.accept(
+                                at.coordinator().state.duty(at.process().nowNanos())),
+                        duty -> owner.accept(new Input.Replied<>(id, duty, "")));
+            }
+            case Effect.Discover<RequestEvent>() -> {}
+            case Effect.Deliver<RequestEvent>(RequestEvent event) -> receive((RequestEvent.Token) event);
+            case Effect.End<RequestEvent>(RequestEvent event) -> end(event);
+            case Effect.Fail<RequestEvent>(String why) -> end(new RequestEvent.Failed(ErrorCode.NOT_READY, why));
+        }
+    }
+
+    private void receive(RequestEvent.Token token) {
+        int index = received.size();
+        received.add(token.token().id());
+        if (over || token.index() != index) {
+            throw new Violation(
+                    name + " gets token " + token.index() + (over ? " after its end" : " in place of " + index));
+        }
+        if (claimsTheUsualBits(token.provenance())
+                && (index >= expected.size()
+                        || expected.get(index) != token.token().id())) {
+            throw new Violation("token " + index + " of " + name + " is not the undisturbed one");
+        }
+        long now = cluster.simulation.nowNanos();
+        longestPauseNanos = index == 0 ? 0 : Math.max(longestPauseNanos, now - lastTokenNanos);
+        lastTokenNanos = now;
+    }
+
+    private boolean claimsTheUsualBits(Provenance provenance) {
+        boolean usual = provenance.exact() && provenance.order().equals(Scenario.Host.USUAL_ORDER);
+        Violation.unless(
+                usual || !cluster.scenario.isExact(), "an answer counts as inexact, though all nodes compute alike");
+        return usual;
+    }
+
+    private void end(RequestEvent last) {
+        Violation.unless(!over, name + " ends twice");
+        over = true;
+        if (attempt != null) {
+            attempt.close();
+        }
+        if (last instanceof RequestEvent.Finished whole) {
+            door.tell("has all of " + name);
+            Violation.unless(
+                    !claimsTheUsualBits(whole.provenance()) || received.equals(expected), name + " ends too early");
+        } else if (last instanceof RequestEvent.Failed failed) {
+            // What was signed, audited or journalled cannot go on in other bits.
+            boolean needsItsBits = resumable || cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);
+            Violation.unless(
+                    needsItsBits
+                            && !cluster.scenario.isExact()
+                            && failed.message().matches(".*(other bits|sent already).*"),
+                    name + " fails: " + failed.message());
+            door.tell("loses " + name + ": " + failed.message());
+        }
+    }
+
+    /** The coordinator's side of the answer. */
+    private final class Attempt {
+        private final SimHost at;
+        private final End stream;
+        private final int number;
+        private final Progress progress;
+        private final long id;
+        private int told;
+
+        Attempt(SimHost at, End stream, int number, Progress progress) {
+            this.at = at;
+            this.stream = stream;
+            this.number = number;
+            this.progress = progress;
+            id = at.coordinator().nextId();
+            told = progress.tokens().size();
+        }
+
+        void begin() {
+            SimCoordinator coordinator = at.coordinator();
+            Frame.JournalBegun begun = resumable
+                    ? new Frame.JournalBegun(name, "{}", "", prompt, maxTokens, sampling, List.of(), false)
+                    : null;
+            stream.onClose(
+                    () -> coordinator.feed(new EngineInput.Abort(id, ErrorCode.CANCELLED, "its client has gone")));
+            int most = told == stopsAt ? told : maxTokens;
+            coordinator.submit(
+                    new Request(
+                            id,
+                            door.toString(),
+                            audience,
+                            features,
+                            prompt,
+                            most,
+                            sampling,
+                            images,
+                            progress,
+                            begun,
+                            List.of()),
+                    this::hear);
+            if (!images.isEmpty()) {
+                at.process()
+                        .after(
+                                40,
+                                () -> coordinator.feed(new EngineInput.ImagesEncoded(
+                                        id,
+                                        (from, to, sink) -> IntStream.range(from, to)
+                                                .filter(position -> imageAt(position) != 0)
+                                                .forEach(position ->
+                                                        sink.accept(position, 1, new float[] {imageAt(position)})))));
+            }
+        }
+
+        private void hear(RequestEvent event) {
+            switch (event) {
+                case RequestEvent.Token token
+                when told < stopsAt -> {
+                    tell(new Input.Token<>(number, told, token.token(), token.provenance(), token));
+                    if (++told == stopsAt) {
+                        at.coordinator().feed(new EngineInput.Enough(id, told));
+                    }
+                }
+                case RequestEvent.Failed failed
+                when failed.code() == ErrorCode.NOT_READY -> tell(new Input.Broken<>(number, failed.message()));
+                case RequestEvent.End end ->
+                    tell(new Input.Ended<>(number, end instanceof RequestEvent.Finished ? told : -1, end));
+                default -> {}
+            }
+        }
+
+        private void tell(Input<RequestEvent> news) {
+            stream.send(_ -> owner.accept(news));
+        }
+    }
+}

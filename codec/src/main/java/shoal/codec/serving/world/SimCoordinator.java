@@ -1,0 +1,260 @@
+package shoal.codec.serving.world;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.CoordinatorInput;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.Surroundings;
+import shoal.codec.serving.world.SimStreams.End;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Frame;
+
+/** Drives the real {@link Coordinator} on a simulated machine, as the coordinator's verticle does on a real one. */
+final class SimCoordinator implements Surroundings {
+    final Coordinator state;
+    final SimPlacement nodes;
+    final SimJournals journals;
+
+    /** Whether it has been told that inexact helpers may compute. */
+    boolean mayBeHelped;
+
+    private final SimHost host;
+    private final Cluster cluster;
+    private final SimStageCalls calls;
+    private final Consumer<CoordinatorInput> driver;
+    private final Map<SimHost, End> stages = new HashMap<>();
+    private final Map<Long, Consumer<RequestEvent>> listeners = new HashMap<>();
+
+    SimCoordinator(SimHost host) {
+        this.host = host;
+        cluster = host.cluster;
+        mayBeHelped = cluster.mayBeHelped;
+        Scenario scenario = cluster.scenario;
+        var engine = new EngineSettings(
+                "hash",
+                Hash256.ZERO,
+                4096,
+                Set.of(HashModel.END),
+                new Scheduler.Settings(1, 4, 64, 4, Duration.ofSeconds(60)),
+                null,
+                scenario.has(Scenario.Trait.DRAFT_MODEL),
+                scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,
+                new EngineSettings.Auditing(scenario.audits(), 8, scenario.has(Scenario.Trait.HELD_AUDITS)));
+        state = new Coordinator(new Coordinator.Settings(engine, new Upkeep.Settings(1, true, null), null), this);
+        nodes = new SimPlacement(host, this);
+        journals = new SimJournals(host, this);
+        calls = new SimStageCalls(host, this);
+        driver = host.process().drive(state, new EngineInput.Tick(), this::carryOut);
+    }
+
+    void start(boolean leads) {
+        feed(new CoordinatorInput.Placement(
+                new UpkeepInput.Found(cluster.parts, List.of(new LayerRange(0, Scenario.LAYERS - 1)))));
+        nodes.start();
+        feed(new CoordinatorInput.Election(new Succession.Input.Begin(leads)));
+    }
+
+    void feed(CoordinatorInput input) {
+        driver.accept(input);
+    }
+
+    void submit(Request request, Consumer<RequestEvent> listener) {
+        listeners.put(request.id(), listener);
+        feed(new EngineInput.Submit(request));
+    }
+
+    /** Whether no request and no audit is left. */
+    boolean isIdle() {
+        Engine engine = state.engine();
+        return listeners.isEmpty()
+                && calls.isIdle()
+                && (engine == null
+                        || engine.size() == 0 && engine.load().scheduler().size() == 0);
+    }
+
+    private void carryOut(CoordinatorEffect effect) {
+        switch (effect) {
+            case EngineEffect.Send wish -> send(wish);
+            case EngineEffect.Tell(long request, RequestEvent event) -> {
+                Consumer<RequestEvent> listener =
+                        event instanceof RequestEvent.End ? listeners.remove(request) : listeners.get(request);
+                if (listener == null) {
+                    throw new Violation("a request is told " + event + " after its end");
+                }
+                listener.accept(event);
+            }
+            case EngineEffect.Join wish -> join(wish);
+            case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
+                stream(cluster.host(id)).send(far -> cluster.host(id).node().execute(task, far));
+            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish) -> {
+                List<Integer> drafts = cluster.draft(wish.tokens(), wish.most());
+                host.process()
+                        .after(
+                                3,
+                                () -> feed(new EngineInput.Drafted(
+                                        engine,
+                                        new Scheduler.Input.Guessed(
+                                                wish.session(),
+                                                wish.line(),
+                                                wish.tokens().size(),
+                                                drafts))));
+            }
+            case EngineEffect.Doubt(List<NodeId> suspects, String why) ->
+                suspects.forEach(node -> feed(new CoordinatorInput.Placement(new UpkeepInput.Doubted(node, why))));
+            case EngineEffect.Slow(NodeId node) -> feed(new CoordinatorInput.Placement(new UpkeepInput.Slow(node)));
+            case EngineEffect.Replicate(NodeId follower, Frame frame) ->
+                journals.replicate(cluster.host(follower), frame);
+            case EngineEffect.DropFollower(NodeId follower) -> journals.drop(cluster.host(follower));
+            case EngineEffect.Note(boolean _, String text) -> host.tell("notes: " + text);
+            case EngineEffect other -> calls.carryOut(other);
+            case CoordinatorEffect.Placement(UpkeepEffect wish) -> nodes.carryOut(wish);
+            case CoordinatorEffect.Look() -> journals.look();
+            case CoordinatorEffect.Follow(NodeId leader) -> journals.follow(cluster.host(leader));
+            case CoordinatorEffect.Acknowledge(NodeId leader) -> journals.acknowledge(cluster.host(leader));
+            case CoordinatorEffect.Unfollow(NodeId leader) -> journals.unfollow(cluster.host(leader));
+            case CoordinatorEffect.Leads leads -> host.tell("leads under term " + leads.term());
+            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> host.tell("serves with " + use.way());
+            case CoordinatorEffect.SteppedDown() -> {
+                journals.steppedDown();
+                cluster.steppedDown(host);
+            }
+        }
+    }
+
+    private End stream(SimHost node) {
+        End known = stages.get(node);
+        if (known == null || known.isClosed() || known.isReplaced()) {
+            known = cluster.streams.open(host, node).onClose(() -> disconnected(node));
+            stages.put(node, known);
+        }
+        return known;
+    }
+
+    private void disconnected(SimHost node) {
+        if (stages.get(node) instanceof End last && last.isClosed()) {
+            feed(new EngineInput.Disconnected(node.id, node + " is gone"));
+        }
+    }
+
+    private void send(EngineEffect.Send wish) {
+        SimHost node = cluster.host(wish.node());
+        if (stages.get(node) instanceof End stream && !stream.isClosed()) {
+            stream.send(_ -> node.node().take(wish.frame()));
+        } else {
+            feed(new EngineInput.Unreachable(wish.engine(), wish.epoch(), "the stream to " + node + " is closed"));
+        }
+    }
+
+    private void join(EngineEffect.Join wish) {
+        var accepted = new TreeMap<Integer, Result.TaskAccepted>();
+        Epoch epoch = wish.pipeline().epoch();
+        for (Command.ExecuteTask task : wish.tasks()) {
+            SimHost node = cluster.host(wish.pipeline().node(task.stage()));
+            stream(node).send(far -> {
+                Result.TaskAccepted result = node.node().execute(task, far);
+                far.send(_ -> {
+                    if (result == null) {
+                        feed(new EngineInput.Unreachable(wish.engine(), epoch, node + " has refused its task"));
+                    } else if (accepted.put(task.stage(), result) == null
+                            && accepted.size() == wish.tasks().size()) {
+                        feed(new EngineInput.Joined(wish.engine(), epoch, List.copyOf(accepted.values())));
+                    }
+                });
+            });
+        }
+    }
+
+    @Override
+    public Contact self() {
+        return host.contact;
+    }
+
+    @Override
+    public long nextId() {
+        return cluster.random.nextLong() | 1;
+    }
+
+    @Override
+    public boolean trusts(NodeId node) {
+        return !cluster.host(node).spec.stranger();
+    }
+
+    @Override
+    public boolean mayHaveInexactHelpers(Set<NodeId> computing) {
+        return mayBeHelped && computing.contains(cluster.hosts.getFirst().id);
+    }
+
+    @Override
+    public @Nullable Pipeline pipeline(Way route) {
+        return !route.nodes().stream().allMatch(nodes::knows)
+                ? null
+                : new Pipeline(
+                        route.epoch(),
+                        IntStream.range(0, route.cut().size())
+                                .mapToObj(stage -> new Pipeline.Hop(
+                                        new ModelManifest.Shard(
+                                                stage,
+                                                "hash.gguf",
+                                                route.cut().get(stage),
+                                                Hash256.ZERO,
+                                                new InfoHash(Hash256.ZERO),
+                                                1),
+                                        cluster.host(route.nodes().get(stage)).contact,
+                                        "simulated",
+                                        ActivationType.BASELINE))
+                                .toList());
+    }
+
+    @Override
+    public ActivationType activations(int layer) {
+        return ActivationType.F32;
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return 2;
+    }
+
+    @Override
+    public int[] draft(int[] tokens, int most) {
+        return cluster.draft(Arrays.stream(tokens).boxed().toList(), most).stream()
+                .mapToInt(Integer::intValue)
+                .toArray();
+    }
+
+    @Override
+    public String text(List<Integer> tokens) {
+        return "";
+    }
+}

@@ -1,0 +1,122 @@
+package shoal.codec.serving.world;
+
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import shoal.codec.pipeline.Liveness;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.serving.CoordinatorInput;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.world.SimStreams.End;
+import shoal.codec.wire.Frame;
+
+/** Carries the journal between simulated coordinators, and watches the leader. */
+final class SimJournals implements SimHeartbeat.Listener {
+    final Map<SimHost, SimHeartbeat> watched = new LinkedHashMap<>();
+
+    private final SimHost host;
+    private final SimCoordinator coordinator;
+    private final Map<SimHost, End> asked = new HashMap<>();
+    private final Map<SimHost, End> followers = new LinkedHashMap<>();
+
+    SimJournals(SimHost host, SimCoordinator coordinator) {
+        this.host = host;
+        this.coordinator = coordinator;
+    }
+
+    void look() {
+        for (SimHost other : host.cluster.hosts) {
+            if (other != host && other.spec.coordinates() && !asked.containsKey(other)) {
+                End stream = host.cluster.streams.open(host, other).onClose(() -> {
+                    asked.remove(other);
+                    if (other.id.equals(coordinator.state.succession().leader())) {
+                        elect(new Succession.Input.Broken());
+                    }
+                });
+                asked.put(other, stream);
+                stream.send(far -> other.coordinator().journals.admit(host, far));
+            }
+        }
+    }
+
+    private void admit(SimHost follower, End stream) {
+        if (!host.leads()) {
+            refuse(follower, stream);
+            return;
+        }
+        drop(follower);
+        followers.put(follower, stream.onClose(() -> {
+            followers.remove(follower);
+            coordinator.feed(new EngineInput.FollowerLeft(follower.id));
+        }));
+        coordinator.feed(new EngineInput.FollowerCame(follower.id));
+    }
+
+    private void refuse(SimHost follower, End stream) {
+        stream.send(_ -> {
+            follower.coordinator().journals.unfollow(host);
+            follower.coordinator().journals.elect(new Succession.Input.StandsBy(host.id));
+        });
+        stream.close();
+    }
+
+    void replicate(SimHost follower, Frame frame) {
+        if (followers.get(follower) instanceof End stream) {
+            stream.send(_ -> follower.coordinator().journals.heard(host, frame));
+        }
+    }
+
+    private void heard(SimHost leader, Frame frame) {
+        if (frame instanceof Frame.JournalOpened) {
+            if (watched.get(leader) instanceof SimHeartbeat watch && watch.isLost()) {
+                watch.stop();
+                watched.remove(leader);
+            }
+            watched.computeIfAbsent(leader, _ -> new SimHeartbeat(host, leader, Liveness.Bounds.PATIENT, this));
+        }
+        coordinator.feed(new CoordinatorInput.JournalFrame(leader.id, true, frame));
+    }
+
+    void follow(SimHost leader) {
+        host.tell("follows " + leader);
+        List.copyOf(watched.entrySet()).forEach(each -> each.getValue().watchClosely(each.getKey() == leader));
+    }
+
+    void acknowledge(SimHost leader) {
+        if (asked.get(leader) instanceof End stream) {
+            stream.send(_ -> leader.coordinator().feed(new EngineInput.FollowerHeard(host.id, 1)));
+        }
+    }
+
+    void unfollow(SimHost leader) {
+        if (asked.remove(leader) instanceof End stream) {
+            stream.close();
+        }
+    }
+
+    void drop(SimHost follower) {
+        if (followers.remove(follower) instanceof End stream) {
+            stream.close();
+        }
+    }
+
+    void steppedDown() {
+        followers.forEach(this::refuse);
+        followers.clear();
+    }
+
+    private void elect(Succession.Input news) {
+        coordinator.feed(new CoordinatorInput.Election(news));
+    }
+
+    @Override
+    public void lost(SimHost other, boolean ended, String why) {
+        elect(ended ? new Succession.Input.Ended(other.id) : new Succession.Input.Lost(other.id));
+    }
+
+    @Override
+    public void back(SimHost other) {
+        look();
+    }
+}

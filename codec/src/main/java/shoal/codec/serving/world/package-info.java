@@ -1,0 +1,5 @@
+/** A whole cluster in virtual time: the real coordinator, failure detector and owner of answers, on simulated machines. */
+@NullMarked
+package shoal.codec.serving.world;
+
+import org.jspecify.annotations.NullMarked;
