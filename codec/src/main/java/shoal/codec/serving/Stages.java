@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -289,12 +290,18 @@ final class Stages {
         }
     }
 
+    /** Also to the stages of earlier pipelines, to which a failover may come back. */
     void sendToAll(Frame frame) {
-        Pipeline now = pipeline();
-        now.hops().stream()
-                .map(hop -> hop.node().id())
-                .distinct()
-                .forEach(node -> out.accept(new EngineEffect.Send(number, now.epoch(), node, frame)));
+        var told = new HashSet<NodeId>();
+        for (Pipeline each :
+                Stream.concat(Stream.of(pipeline()), older.stream()).toList()) {
+            for (Pipeline.Hop hop : each.hops()) {
+                if (told.add(hop.node().id())) {
+                    out.accept(new EngineEffect.Send(
+                            number, each.epoch(), hop.node().id(), frame));
+                }
+            }
+        }
     }
 
     void send(int stage, Frame frame) {

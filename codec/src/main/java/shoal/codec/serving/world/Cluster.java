@@ -142,7 +142,7 @@ public final class Cluster {
         }
         hosts.stream().filter(SimAnswer::mayAsk).forEach(door -> ask(door, 3));
         await(this::allOver, "not every machine is served");
-        await(this::isTidy, "something is left over");
+        await(() -> leftovers().isEmpty(), "not all is cleared away");
     }
 
     private void later(int millis, Runnable action) {
@@ -154,7 +154,7 @@ public final class Cluster {
         while (!condition.getAsBoolean()) {
             if (simulation.nowNanos() > end) {
                 throw new Violation(otherwise + " within " + RECOVERY.toSeconds() + " s; open are "
-                        + answers.stream().filter(answer -> !answer.isOver()).toList());
+                        + answers.stream().filter(answer -> !answer.isOver()).toList() + " and " + leftovers());
             }
             simulation.runFor(Duration.ofMillis(200));
         }
@@ -170,21 +170,25 @@ public final class Cluster {
         return answers.stream().allMatch(SimAnswer::isOver);
     }
 
-    private boolean isTidy() {
+    /** What machines still hold beside the leader's pipeline and its prefix cache. */
+    private List<String> leftovers() {
         SimHost leader = leader();
         Engine engine = leader == null ? null : leader.coordinator().state.engine();
-        return engine != null
-                && hosts.stream()
-                        .filter(host -> !host.process().isDead())
-                        .allMatch(host ->
-                                (!host.spec.coordinates() || host.coordinator().isIdle())
-                                        && (host.spec.layers() == 0
-                                                || host.node()
-                                                        .holdsOnly(
-                                                                engine.number(),
-                                                                engine.load()
-                                                                        .scheduler()
-                                                                        .kept())));
+        if (engine == null) {
+            return List.of("no single leader");
+        }
+        var left = new ArrayList<String>();
+        for (SimHost host :
+                hosts.stream().filter(host -> !host.process().isDead()).toList()) {
+            if (host.spec.coordinates() && !host.coordinator().isIdle()) {
+                left.add("a request or an audit at " + host);
+            }
+            if (host.spec.layers() > 0) {
+                left.addAll(host.node()
+                        .beyond(engine.number(), engine.load().scheduler().kept()));
+            }
+        }
+        return left;
     }
 
     private void strike(SimFaults faults, Scenario.Fault fault) {
@@ -195,6 +199,7 @@ public final class Cluster {
             victim = host;
             rightful = host == leader ? null : leader;
             if (!scenario.audits()
+                    && fault.kind() != Scenario.Kind.NEW_ADDRESS
                     && hasSpareFor(
                             host,
                             Objects.requireNonNull(leader.coordinator().state.ready()))) {

@@ -1,6 +1,7 @@
 package shoal.codec.serving.world;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -112,6 +113,8 @@ final class SimNode {
 
     /** Returns null if the task is refused. */
     Result.@Nullable TaskAccepted execute(Command.ExecuteTask task, End coordinator) {
+        // A coordinator's new connection ends its old one.
+        drop(stage -> stage.task.coordinator().equals(task.coordinator()) && stage.coordinator != coordinator, null);
         var place = new Place(task.pipeline(), task.stage());
         Running before = stages.get(place);
         boolean isOutdated = before != null && before.task.epoch().compareTo(task.epoch()) > 0;
@@ -276,13 +279,19 @@ final class SimNode {
         return stage == null ? null : stage.model;
     }
 
-    /** Whether it holds nothing but stages of this pipeline, with at most so many sequences. */
-    boolean holdsOnly(long pipeline, int sequences) {
-        return stages.values().stream()
-                .allMatch(stage -> stage.task.pipeline() == pipeline
-                        && stage.model.sessions().stream()
-                                        .filter(session -> session != 0)
-                                        .count()
-                                <= sequences);
+    /** Names its stages that are not of this pipeline, or that hold more sequences. */
+    List<String> beyond(long pipeline, int sequences) {
+        var found = new ArrayList<String>();
+        for (Running stage : stages.values()) {
+            long held = stage.model.sessions().stream()
+                    .filter(session -> session != 0)
+                    .count();
+            if (stage.task.pipeline() != pipeline || held > sequences) {
+                found.add((stage.task.pipeline() == pipeline ? "a" : "another pipeline's") + " stage "
+                        + stage.task.stage() + " of epoch " + stage.task.epoch().number() + " at " + host + " with "
+                        + held + " sequences, of which " + sequences + " are cached");
+            }
+        }
+        return found;
     }
 }
