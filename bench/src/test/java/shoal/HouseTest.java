@@ -74,6 +74,20 @@ class HouseTest {
             "verticles.audit",
             "verticles.api");
 
+    /** Each may use those before it. */
+    private static final List<String> COORDINATOR_SUBJECTS = List.of(
+            "model",
+            "state",
+            "nodes",
+            "placement",
+            "groups",
+            "audits",
+            "prefixes",
+            "experts",
+            "images",
+            "requests",
+            "status");
+
     static {
         may("codec.base");
         may("codec.sim", "codec.base");
@@ -154,6 +168,22 @@ class HouseTest {
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
         may("codec.pipeline", "codec.base", "codec.wire");
+        for (String user : List.of("codec.serving", "codec.serving.world")) {
+            may(
+                    user,
+                    "codec.audit",
+                    "codec.base",
+                    "codec.command",
+                    "codec.gguf",
+                    "codec.pipeline",
+                    "codec.prefix",
+                    "codec.wire");
+        }
+        may("codec.serving.world", "codec.expert", "codec.metainfo", "codec.serving", "codec.sim");
+        may("bench.scale", "codec.serving.world");
+        for (String user : List.of("coordinator", "guard", "inferencestage", "api.routing", "client")) {
+            may("verticles." + user, "codec.serving");
+        }
         may("codec.command", "codec.base", "codec.metainfo", "codec.wire");
 
         may("bridge.kernel", "codec.base", "codec.gguf");
@@ -460,6 +490,13 @@ class HouseTest {
         }
         may("verticles.inferencestage", "verticles.trace");
         may("verticles.launcher", "verticles.trace");
+
+        Set<String> belowCoordinator = new TreeSet<>(ARROWS.get("verticles.coordinator"));
+        for (String subject : COORDINATOR_SUBJECTS) {
+            may("verticles.coordinator." + subject, belowCoordinator.toArray(String[]::new));
+            may("verticles.coordinator", "verticles.coordinator." + subject);
+            belowCoordinator.add("verticles.coordinator." + subject);
+        }
 
         // What puts processes together.
         may("verticles.launcher", VERTICLES.toArray(String[]::new));

@@ -22,6 +22,11 @@ import shoal.codec.serving.Surroundings;
 import shoal.codec.wire.ActivationType;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.groups.GroupTrust;
+import shoal.verticles.coordinator.model.Embedder;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.peer.Peers;
 
 /** Answers a {@link Coordinator}'s look-ups from the model's header, the profile and the nodes' reports. One event loop. */

@@ -1,0 +1,62 @@
+package shoal.verticles.coordinator.audits;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.audit.AuditCodec;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.SignedClaim;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Contact;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.CommandException;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/** Puts the questions of audits to other machines. A failure's message begins with the node that is at fault. One event loop. */
+record AuditCalls(Peers endpoint) {
+    /** A stage answers between two micro-batches. */
+    private static final Duration ANSWER = Duration.ofSeconds(30);
+
+    /** An auditor may have to fetch the layers first. */
+    private static final Duration RECOMPUTING = Duration.ofMinutes(10);
+
+    /** Completes with null for a node that is too old to be asked. */
+    <T extends AuditMessage> Future<@Nullable T> askIfAble(Contact node, AuditMessage question, Class<T> answer) {
+        return endpoint.connect(node)
+                .compose(peer -> peer.has(Feature.AUDIT) ? ask(peer, question, answer) : Future.succeededFuture());
+    }
+
+    <T extends AuditMessage> Future<T> ask(Contact node, AuditMessage question, Class<T> answer) {
+        return endpoint.connect(node)
+                .compose(peer -> peer.has(Feature.AUDIT)
+                        ? ask(peer, question, answer)
+                        : Future.failedFuture("node " + node.id().toShortHex() + " is too old for audits"));
+    }
+
+    <T extends AuditMessage> Future<T> ask(PeerConnection peer, AuditMessage question, Class<T> answer) {
+        Duration patience = question instanceof AuditMessage.Recompute ? RECOMPUTING : ANSWER;
+        return peer.ask(StreamKind.AUDIT, AuditCodec.write(question), patience)
+                .map(frame -> {
+                    AuditMessage reply = AuditCodec.read(frame);
+                    if (!answer.isInstance(reply)) {
+                        throw new MalformedException("it answered another question");
+                    }
+                    return answer.cast(reply);
+                })
+                .recover(failure -> Future.failedFuture(new CommandException("node "
+                        + peer.id().toShortHex() + ": " + Bounds.printable(String.valueOf(failure.getMessage())))));
+    }
+
+    /** Fails unless that node signed it. */
+    Future<SignedClaim> authentic(SignedClaim claim, NodeId node) {
+        return endpoint.vertx()
+                .executeBlocking(() -> claim.node().equals(node) && claim.isAuthentic(), false)
+                .compose(is -> is
+                        ? Future.succeededFuture(claim)
+                        : Future.failedFuture("node " + node.toShortHex() + " sent a claim that it did not sign"));
+    }
+}

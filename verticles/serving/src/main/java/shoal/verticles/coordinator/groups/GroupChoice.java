@@ -1,0 +1,219 @@
+package shoal.verticles.coordinator.groups;
+
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import shoal.codec.base.Contact;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.ChoiceReport;
+import shoal.codec.group.GroupExperience;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.group.GroupPlan;
+import shoal.codec.group.GroupPlan.Crew;
+import shoal.codec.group.GroupPlanner;
+import shoal.codec.group.GroupQuestion;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.serving.Pipeline;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.coordinator.placement.ExpertOrders;
+import shoal.verticles.coordinator.placement.Placing;
+import shoal.verticles.peer.Peers;
+
+/** Gathers what is known of the nodes, and puts it to {@link GroupPlanner} on a worker. One event loop. */
+public final class GroupChoice {
+    private final Peers endpoint;
+    private final Profile profile;
+    private final Members members;
+    private final ExpertOrders experts;
+    private final Placing placing;
+    private final Surveys surveys;
+    private final GroupExperience experience = new GroupExperience();
+
+    /**
+     * A pipeline to choose groups for.
+     *
+     * @param leaders the node of each range of the cut
+     */
+    public record Layout(Model model, List<LayerRange> cut, List<NodeId> leaders, int sequences) {
+        public static Layout of(Model model, Pipeline pipeline, int sequences) {
+            return new Layout(
+                    model,
+                    pipeline.hops().stream().map(hop -> hop.shard().layers()).toList(),
+                    pipeline.hops().stream().map(hop -> hop.node().id()).toList(),
+                    sequences);
+        }
+    }
+
+    public GroupChoice(Peers endpoint, Placing placing, Profile profile, Members members, ExpertOrders experts) {
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.members = members;
+        this.experts = experts;
+        this.placing = placing;
+        surveys = new Surveys(endpoint, members);
+    }
+
+    boolean isOff() {
+        return profile.coordinator().groups().equals("never");
+    }
+
+    /** @param reports of the nodes that know groups */
+    Future<List<Assignment>> choose(
+            Layout layout, Map<NodeId, GroupMessage.Report> reports, List<Groups.Formed> present) {
+        experience.retain(members.ids());
+        experience.observe(
+                present.stream().collect(Collectors.toMap(Groups.Formed::group, Groups.Formed::standings)),
+                System.nanoTime());
+        if (!members.ids().containsAll(layout.leaders())) {
+            // A failover is under way, and the other stages' groups will be needed after it.
+            return Future.succeededFuture(
+                    present.stream().map(Groups.Formed::group).toList());
+        }
+        GroupFacts facts = facts(layout, reports);
+        // Forced groups do not depend on their ways.
+        return (facts.isForced() ? onWorker(() -> unsurveyed(facts, LinkTimes.LOCAL)) : surveyed(facts))
+                .compose(question ->
+                        onWorker(() -> orders(facts, question, GroupPlanner.plan(question, crews(layout, present)))));
+    }
+
+    /** What each choice would give, as {@link ChoiceReport} tells it. It changes nothing. */
+    Future<Map<String, Object>> report(
+            Layout layout,
+            PlacementPlanner.Question placement,
+            Map<NodeId, GroupMessage.Report> reports,
+            List<Groups.Formed> present) {
+        if (!members.ids().containsAll(layout.leaders())) {
+            return Future.succeededFuture(Map.of());
+        }
+        GroupFacts facts = facts(layout, reports);
+        return surveyed(facts)
+                .compose(question -> onWorker(() -> {
+                    GroupPlan chosen = GroupPlanner.plan(question, crews(layout, present));
+                    List<Assignment> orders = orders(facts, question, chosen);
+                    var running = new HashMap<LayerRange, GroupMessage.Standing>();
+                    for (Groups.Formed formed : present) {
+                        GroupMessage.Standing leader =
+                                formed.standings().get(formed.group().leader());
+                        if (leader != null && orders.contains(formed.group())) {
+                            running.put(formed.group().layers(), leader);
+                        }
+                    }
+                    return new ChoiceReport(placement, question, NodeId::toHex).of(chosen, running);
+                }));
+    }
+
+    private <T> Future<T> onWorker(Callable<T> work) {
+        return endpoint.vertx().executeBlocking(work, false);
+    }
+
+    private static GroupQuestion unsurveyed(GroupFacts facts, LinkTimes ways) {
+        return facts.question(new GroupFacts.Ways(ways, Map.of(), Map.of(), Map.of()));
+    }
+
+    /** Where no node could help, nothing is surveyed, and no node opens its port. */
+    private Future<GroupQuestion> surveyed(GroupFacts facts) {
+        LinkTimes pinged = placing.links();
+        return onWorker(() -> {
+                    var ways = new HashSet<>(GroupPlanner.ways(unsurveyed(facts, pinged)));
+                    // A node that was busy when it was pinged may seem far.
+                    ways.addAll(GroupPlanner.ways(unsurveyed(facts, LinkTimes.LOCAL)));
+                    return ways;
+                })
+                .compose(surveys::measure)
+                .compose(_ -> {
+                    var unlinked = new HashMap<>(surveys.distances().unreachable());
+                    experience
+                            .unlinked(System.nanoTime())
+                            .forEach(pair ->
+                                    unlinked.putIfAbsent(pair, "its leader could not link it, and tries again later"));
+                    var ways = new GroupFacts.Ways(
+                            placing.links(),
+                            surveys.distances().roundTrips(),
+                            surveys.distances().bitsPerSecond(),
+                            unlinked);
+                    return onWorker(() -> facts.question(ways));
+                });
+    }
+
+    private GroupFacts facts(Layout layout, Map<NodeId, GroupMessage.Report> reports) {
+        long now = System.nanoTime();
+        var nodes = new ArrayList<Result.Capabilities>();
+        var busy = new HashMap<NodeId, String>();
+        var paces = new HashMap<NodeId, Double>();
+        for (NodeId id : members.ids()) {
+            Result.Capabilities node = Objects.requireNonNull(members.get(id));
+            if (members.isWorking(id) || layout.leaders().contains(id)) {
+                nodes.add(node);
+                paces.put(id, experience.pace(id, now));
+                if (!members.isWorking(id)) {
+                    busy.put(id, "it is pausing or leaving");
+                } else if (experts.isHolder(layout.model(), node)) {
+                    busy.put(id, "it holds experts");
+                }
+            }
+        }
+        return new GroupFacts(
+                profile,
+                endpoint.contact(),
+                layout,
+                nodes,
+                reports,
+                new GroupFacts.Lessons(busy, paces, experience.exchanges()));
+    }
+
+    /** For each stage the group that runs it now, or its node alone. */
+    private static List<Crew> crews(Layout layout, List<Groups.Formed> present) {
+        List<LayerRange> cut = layout.cut();
+        return IntStream.range(0, cut.size())
+                .mapToObj(stage -> running(
+                                present, cut.get(stage), layout.leaders().get(stage))
+                        .orElse(Crew.alone(layout.leaders().get(stage))))
+                .toList();
+    }
+
+    private static Optional<Crew> running(List<Groups.Formed> present, LayerRange layers, NodeId leader) {
+        return present.stream()
+                .map(Groups.Formed::group)
+                .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))
+                .map(group -> new Crew(group.members().stream().map(Contact::id).toList(), group.deal()))
+                .findFirst();
+    }
+
+    private static List<Assignment> orders(GroupFacts facts, GroupQuestion question, GroupPlan plan) {
+        Map<NodeId, Contact> contacts = facts.nodes().stream()
+                .collect(Collectors.toMap(Result.Capabilities::node, Result.Capabilities::contact));
+        Model model = facts.cutModel();
+        var orders = new ArrayList<Assignment>();
+        for (ModelManifest.Shard shard : model.manifest().shards()) {
+            Crew crew = plan.crews().get(shard.index());
+            if (crew.isGroup()) {
+                orders.add(new Assignment(
+                        shard.piecesRoot(),
+                        model.fileName(shard),
+                        model.fileSize(shard),
+                        shard.layers(),
+                        crew.members().stream()
+                                .map(node -> Objects.requireNonNull(contacts.get(node)))
+                                .toList(),
+                        crew.deal(),
+                        question.forced()));
+            }
+        }
+        return orders;
+    }
+}

@@ -1,0 +1,241 @@
+package shoal.verticles.coordinator.groups;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.Deal;
+import shoal.codec.group.Division;
+import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupFigures;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Gives the stages of the serving pipeline their helpers. Groups lie on top of the placement and change nothing in it, so no request waits
+ * for them. One event loop.
+ */
+public final class Groups {
+    private static final Logger LOG = LoggerFactory.getLogger(Groups.class);
+    private static final Duration ANSWER = Duration.ofSeconds(5);
+
+    /** A group, and the last word of those of its members that have answered. */
+    public record Formed(Assignment group, Map<NodeId, GroupMessage.Standing> standings) {
+        /** Whether every helper has all the rows that it holds. */
+        boolean leaderLags() {
+            GroupMessage.Standing leader = standings.get(group.leader());
+            GroupFigures figures = leader == null ? null : leader.figures();
+            return figures != null
+                    && figures.shares().stream()
+                            .skip(1)
+                            .toList()
+                            .equals(group.deal().shares().stream()
+                                    .map(Deal.Share::held)
+                                    .toList());
+        }
+    }
+
+    /** Has the last word on who computes together, and learns of each order before a node does. */
+    interface Overseer {
+        /** Returns the reports of the nodes that may be in a group. */
+        default Map<NodeId, GroupMessage.Report> usable(Map<NodeId, GroupMessage.Report> reports) {
+            return reports;
+        }
+
+        /** Returns those of the groups that may be ordered now. */
+        default List<Assignment> admit(List<Assignment> groups, Map<NodeId, GroupMessage.Report> reports) {
+            return groups;
+        }
+
+        /** These nodes have taken the orders that were admitted last, and have left all other groups. */
+        default void obeyed(Map<NodeId, GroupMessage.Report> answers) {}
+    }
+
+    private final Peers endpoint;
+    private final Members members;
+    private final GroupChoice choice;
+    private final Supplier<GroupChoice.@Nullable Layout> pipeline;
+    private final Map<NodeId, GroupMessage.Report> reports = new HashMap<>();
+
+    /** The nodes that have led a group since they were last found slow. */
+    private final Set<NodeId> leaders = new HashSet<>();
+
+    private List<Formed> formed = List.of();
+    private List<Assignment> ordered = List.of();
+
+    /** Rounds of orders follow each other, so that an older one cannot overtake. */
+    private Future<?> round = Future.succeededFuture();
+
+    private boolean due;
+    private Overseer overseer = new Overseer() {};
+
+    /** @param pipeline gives the one that takes requests, or null */
+    public Groups(
+            Peers endpoint, Members members, GroupChoice choice, Supplier<GroupChoice.@Nullable Layout> pipeline) {
+        this.endpoint = endpoint;
+        this.members = members;
+        this.choice = choice;
+        this.pipeline = pipeline;
+    }
+
+    public void overseeWith(Overseer given) {
+        overseer = given;
+    }
+
+    /** The groups as of the last round. */
+    public List<Formed> formed() {
+        return formed;
+    }
+
+    public boolean hasHelper(NodeId node) {
+        return Stream.concat(ordered.stream(), formed.stream().map(Formed::group))
+                .anyMatch(group -> group.rankOf(node) > 0);
+    }
+
+    /** Repeats the orders, and so has the nodes report. The future never fails. */
+    public Future<List<Formed>> refresh() {
+        round = round.transform(_ -> tell());
+        return round.transform(_ -> Future.succeededFuture(formed));
+    }
+
+    /**
+     * Whether a node's stage has become slow through its helpers, or their loss, so that moving its layers would not help. A leader that is
+     * slow itself has passed rows on to its helpers.
+     */
+    public boolean explainSlowness(NodeId node) {
+        return leaders.remove(node)
+                && formed.stream()
+                        .filter(each -> each.group().leader().equals(node))
+                        .noneMatch(Formed::leaderLags);
+    }
+
+    /** Plans anew, because nodes or the pipeline have changed, or because time has passed. */
+    public void review() {
+        if (due || choice.isOff()) {
+            return;
+        }
+        due = true;
+        round = round.transform(_ -> {
+                    due = false;
+                    return tell();
+                })
+                .compose(_ -> choose())
+                .compose(chosen -> {
+                    if (chosen.equals(ordered)) {
+                        return Future.succeededFuture();
+                    }
+                    log(chosen);
+                    ordered = chosen;
+                    return tell();
+                })
+                .onFailure(failure -> LOG.warn("groups stay as they are: {}", failure.toString()));
+    }
+
+    private Future<List<Assignment>> choose() {
+        GroupChoice.Layout through = pipeline.get();
+        return through == null
+                ? Future.succeededFuture(List.of())
+                : choice.choose(through, overseer.usable(Map.copyOf(reports)), formed);
+    }
+
+    /** What each choice would give for a pipeline, with the leaders' latest figures. Empty if one of its nodes has just gone. */
+    public Future<Map<String, Object>> report(GroupChoice.Layout layout, PlacementPlanner.Question placement) {
+        return (choice.isOff() ? Future.succeededFuture(formed) : refresh())
+                .compose(present -> choice.report(layout, placement, overseer.usable(Map.copyOf(reports)), present));
+    }
+
+    private void log(List<Assignment> chosen) {
+        for (Assignment group : chosen) {
+            if (!ordered.contains(group)) {
+                LOG.info(
+                        "layers {} are computed together by {}",
+                        group.layers(),
+                        IntStream.range(0, group.members().size())
+                                .mapToObj(rank -> group.members().get(rank).id().toShortHex() + " ("
+                                        + Math.round(100.0
+                                                * Division.asPlanned(group.deal())
+                                                        .share(rank)
+                                                / Deal.WHOLE) + " %)")
+                                .collect(Collectors.joining(", ")));
+            }
+        }
+        for (Assignment group : ordered) {
+            if (chosen.stream().noneMatch(other -> other.layers().equals(group.layers()))) {
+                LOG.info("layers {} have no helpers any more", group.layers());
+            }
+        }
+    }
+
+    private Future<?> tell() {
+        List<Assignment> groups = overseer.admit(ordered, reports);
+        var answers = new HashMap<NodeId, GroupMessage.Report>();
+        var asked = new ArrayList<Future<?>>();
+        // A coordinator that stands by has no pipeline, and must not disturb the nodes.
+        for (NodeId node :
+                groups.isEmpty() && pipeline.get() == null && formed.isEmpty() ? List.<NodeId>of() : members.ids()) {
+            Result.Capabilities known = Objects.requireNonNull(members.get(node));
+            asked.add(tell(known.contact(), groupsOf(node, groups))
+                    .onSuccess(report -> answers.put(node, report))
+                    .onFailure(failure ->
+                            LOG.debug("node {} takes no part in groups: {}", node.toShortHex(), failure.getMessage())));
+        }
+        return Future.join(asked).otherwiseEmpty().andThen(_ -> {
+            reports.keySet().retainAll(members.ids());
+            reports.putAll(answers);
+            overseer.obeyed(answers);
+            groups.forEach(group -> leaders.add(group.leader()));
+            leaders.retainAll(members.ids());
+            formed = groups.stream()
+                    .map(group -> new Formed(group, standings(group, groups, answers)))
+                    .toList();
+        });
+    }
+
+    private Future<GroupMessage.Report> tell(Contact node, List<Assignment> groups) {
+        return endpoint.connect(node)
+                .compose(peer -> peer.has(Feature.GROUPS)
+                        ? peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(groups)), ANSWER)
+                        : Future.failedFuture("it is too old"))
+                .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
+                .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Report report
+                                && report.groups().size() == groups.size()
+                        ? Future.succeededFuture(report)
+                        : Future.failedFuture("it answered another question"));
+    }
+
+    private static List<Assignment> groupsOf(NodeId node, List<Assignment> all) {
+        return all.stream().filter(group -> group.rankOf(node) >= 0).toList();
+    }
+
+    private static Map<NodeId, GroupMessage.Standing> standings(
+            Assignment group, List<Assignment> all, Map<NodeId, GroupMessage.Report> answers) {
+        var standings = new HashMap<NodeId, GroupMessage.Standing>();
+        answers.forEach((node, report) -> {
+            if (group.rankOf(node) >= 0) {
+                standings.put(node, report.groups().get(groupsOf(node, all).indexOf(group)));
+            }
+        });
+        return Map.copyOf(standings);
+    }
+}

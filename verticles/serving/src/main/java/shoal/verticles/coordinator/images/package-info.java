@@ -1,0 +1,5 @@
+/** Turns the images of a conversation into vectors, here or at a node. */
+@NullMarked
+package shoal.verticles.coordinator.images;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,226 @@
+package shoal.verticles.coordinator.model;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Links;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.store.GgufListing;
+
+/** Finds the model that is to be served at a bootstrap or by a link, and fetches as much of it as a coordinator needs. */
+public final class ModelFinder {
+    private static final Logger LOG = LoggerFactory.getLogger(ModelFinder.class);
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    private final Vertx vertx;
+    private final Peers endpoint;
+    private final CommandBus bus;
+    private final Profile profile;
+    private final ModelPreset preset;
+    private final @Nullable ModelNote note;
+
+    /** The name or hash of the model at a bootstrap; null for the only one there. */
+    private @Nullable String wanted;
+
+    private @Nullable String linkForNodes;
+
+    /** @param rosterBytes the size of the models in a member's roster; 0 for any other coordinator */
+    public ModelFinder(
+            Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, long rosterBytes) {
+        note = rosterBytes == 0
+                ? null
+                : new ModelNote(
+                        profile.store().directoryPath(), profile.coordinator().model() + " " + rosterBytes);
+        this.preset = preset;
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.bus = bus;
+        this.profile = profile;
+    }
+
+    public Future<Model> find() {
+        return vertx.executeBlocking(profile::links, false)
+                .compose(this::locate)
+                .recover(this::remembered)
+                .compose(file -> fetch(file).compose(model -> remember(file).map(model)))
+                .onSuccess(found -> LOG.info(
+                        "model {}: {} layers in {} shards",
+                        found.manifest().modelName(),
+                        found.manifest().layerCount(),
+                        found.manifest().shards().size()));
+    }
+
+    private Future<Frame.FileEntry> remembered(Throwable notFound) {
+        return note == null
+                ? Future.failedFuture(notFound)
+                : vertx.executeBlocking(note::read, false)
+                        .compose(known ->
+                                known.map(Future::succeededFuture).orElseGet(() -> Future.failedFuture(notFound)));
+    }
+
+    private Future<?> remember(Frame.FileEntry file) {
+        ModelNote kept = note;
+        return kept == null
+                ? Future.succeededFuture()
+                : vertx.executeBlocking(() -> kept.write(file), false).otherwiseEmpty();
+    }
+
+    /** What LOAD_SHARD tells of the model's sources outside the cluster; null if it has none. */
+    public @Nullable String linkForNodes() {
+        return linkForNodes;
+    }
+
+    private Future<Frame.FileEntry> locate(List<TorrentLink> links) {
+        String model = profile.coordinator().model();
+        wanted = model;
+        if (model == null || !Links.isMeant(model)) {
+            return inLinks(links);
+        }
+        TorrentLink link = links.getFirst();
+        wanted = link.shoalHash() != null ? link.shoalHash().toHex() : link.hashText();
+        boolean hasSources = profile.torrent().isPublic() || link.info() != null || !Links.needsPublic(link);
+        return findVocabulary(0, null)
+                .recover(notSeeded ->
+                        hasSources ? open(link).compose(files -> take(link, files)) : Future.failedFuture(notSeeded));
+    }
+
+    /** The first link whose model is the wanted one; else the bootstraps are asked. */
+    private Future<Frame.FileEntry> inLinks(List<TorrentLink> links) {
+        if (links.isEmpty()) {
+            return findVocabulary(0, null);
+        }
+        return open(links.getFirst())
+                .compose(files -> wanted == null || ModelChoice.isCalled(entry(files.getFirst()), wanted)
+                        ? take(links.getFirst(), files)
+                        : inLinks(links.subList(1, links.size())));
+    }
+
+    private Future<List<Metainfo>> open(TorrentLink link) {
+        return bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link));
+    }
+
+    /** Nodes can fetch parts of one file with a v2 tree. Any other model has to be whole at a bootstrap first. */
+    private Future<Frame.FileEntry> take(TorrentLink link, List<Metainfo> files) {
+        Metainfo first = files.getFirst();
+        Metainfo.Provisional provisional = first.provisional();
+        if (files.size() == 1 && provisional == null) {
+            linkForNodes = shareable(link.withShoalHash(first.piecesRoot()));
+            return Future.succeededFuture(entry(first));
+        }
+        Hash256 expected = provisional == null || files.size() > 1 ? null : provisional.expected();
+        wanted = expected == null ? first.name() : expected.toHex();
+        return findVocabulary(0, null)
+                .recover(
+                        _ -> Future.failedFuture(
+                                new CommandException(
+                                        first.name()
+                                                + (files.size() > 1
+                                                        ? " is one of several parts"
+                                                        : " has only SHA-1 hashes")
+                                                + ", so the model is served once a bootstrap has all of it. Give the rendezvous the link with --link.")));
+    }
+
+    private static Frame.FileEntry entry(Metainfo file) {
+        String name = GgufListing.isGgufName(file.name()) ? file.name() : file.name() + ".gguf";
+        return new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), name, file.length());
+    }
+
+    /** A web seed's login or query and a tracker's address may be secrets. Trackers are told only with torrent.public. */
+    private @Nullable String shareable(TorrentLink link) {
+        String text = new TorrentLink(
+                        link.v1Hash(),
+                        link.v2Hash(),
+                        link.shoalHash(),
+                        link.name(),
+                        link.length(),
+                        link.choice(),
+                        link.selected(),
+                        profile.torrent().isPublic() ? link.trackers() : List.of(),
+                        link.peers(),
+                        link.webSeeds().stream()
+                                .filter(seed -> seed.getRawUserInfo() == null && seed.getRawQuery() == null)
+                                .toList(),
+                        null,
+                        Map.of())
+                .toMagnet();
+        return text.length() <= Command.LoadShard.MAX_LINK_BYTES ? text : null;
+    }
+
+    /** Of an unsplit model the header is enough. */
+    private Future<Model> fetch(Frame.FileEntry file) {
+        boolean isCut = !ModelChoice.isVocabulary(file.name());
+        var wish = new Local.FetchFile(
+                trusted(file),
+                file.name(),
+                List.of(),
+                isCut ? new Local.Part.Header() : new Local.Part.Whole(),
+                file.size(),
+                null);
+        int stages = profile.coordinator().nodes();
+        return bus.ask(Addresses.FETCH, wish)
+                .compose(fetched -> vertx.executeBlocking(() -> isCut
+                        ? Model.cut(
+                                fetched.path(),
+                                file.name(),
+                                fetched.piecesRoot(),
+                                new InfoHash(file.infoHash()),
+                                stages,
+                                preset)
+                        : Model.read(fetched.path(), preset)));
+    }
+
+    /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */
+    private Hash256 trusted(Frame.FileEntry file) {
+        boolean byInfoHash = file.infoHash().toHex().equals(wanted);
+        return byInfoHash ? file.infoHash() : file.piecesRoot();
+    }
+
+    /** The vocabulary file that the profile names, or the only one that a bootstrap seeds; else a model that is not split. */
+    private Future<Frame.FileEntry> findVocabulary(int index, @Nullable String unjoinedSet) {
+        List<Endpoint> bootstrap = profile.bootstrapEndpoints();
+        if (index >= bootstrap.size()) {
+            if (unjoinedSet != null) {
+                return Future.failedFuture(new CommandException(unjoinedSet));
+            }
+            return Future.failedFuture(
+                    new CommandException(
+                            "no bootstrap seeds a vocabulary file or a model"
+                                    + (wanted == null ? "" : " of " + wanted)
+                                    + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
+        }
+        return endpoint.connect(bootstrap.get(index))
+                .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
+                .recover(failure -> index + 1 < bootstrap.size()
+                        ? Future.succeededFuture(new Frame.FileList(List.of()))
+                        : Future.failedFuture(failure))
+                .compose(frame -> {
+                    if (!(frame instanceof Frame.FileList(var files))) {
+                        return findVocabulary(index + 1, unjoinedSet);
+                    }
+                    var choice = new ModelChoice(files, wanted);
+                    Frame.FileEntry found = choice.file();
+                    return found != null
+                            ? Future.succeededFuture(found)
+                            : findVocabulary(index + 1, unjoinedSet == null ? choice.unjoinedSet() : unjoinedSet);
+                });
+    }
+}

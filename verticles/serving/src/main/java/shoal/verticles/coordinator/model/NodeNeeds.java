@@ -1,0 +1,83 @@
+package shoal.verticles.coordinator.model;
+
+import java.util.List;
+import java.util.stream.Stream;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerWeights;
+
+/**
+ * What a node's version of Shoal must know to compute a model.
+ *
+ * @param newerTypes whether it has tensor types that came with the list of families in a node's capabilities
+ */
+public record NodeNeeds(String architecture, boolean embeds, boolean newerTypes, ExpertRegistry experts) {
+    /** Every node meets these. */
+    public static final NodeNeeds NONE = new NodeNeeds("llama", false, false);
+
+    /** The families of nodes that name none. */
+    private static final List<String> UNLISTED = List.of(
+            "llama",
+            "smollm3",
+            "qwen2",
+            "qwen2moe",
+            "qwen3",
+            "qwen3moe",
+            "gemma2",
+            "gemma3",
+            "phi3",
+            "gpt-oss",
+            "olmoe",
+            "granite",
+            "starcoder2",
+            "stablelm",
+            "bert",
+            "nomic-bert",
+            "gemma-embedding");
+
+    public NodeNeeds(String architecture, boolean embeds, boolean newerTypes) {
+        this(architecture, embeds, newerTypes, ExpertRegistry.NONE);
+    }
+
+    /** A vocabulary file has no tensors, so the model's file type counts too. */
+    static NodeNeeds of(Gguf header) {
+        boolean newerTypes = Stream.concat(
+                        Stream.of(LayerWeights.kind(header)),
+                        header.tensors().stream().map(tensor -> tensor.type().name()))
+                .anyMatch(type -> type.matches("IQ[123]_.*"));
+        return new NodeNeeds(
+                header.architecture(), Architectures.pooling(header) != null, newerTypes, ExpertRegistry.of(header));
+    }
+
+    /** Why the node cannot compute the model, as a sentence without a full stop; empty if it can. */
+    public String unfit(Result.Capabilities node) {
+        String lacked = lackedBy(node);
+        if (!lacked.isEmpty()) {
+            return "Shoal on node " + node.node().toShortHex() + " is too old for " + lacked + ", update it there";
+        }
+        try {
+            if (node.paging() != null && node.paging().limitBytes() > 0) {
+                ExpertSlots.requireRoom(experts, node.paging().limitBytes());
+            }
+            return "";
+        } catch (IllegalArgumentException tooLittle) {
+            return "on node " + node.node().toShortHex() + " "
+                    + String.valueOf(tooLittle.getMessage()).replaceFirst("\\.$", "");
+        }
+    }
+
+    /** What the node is too old for; empty if it will do. */
+    private String lackedBy(Result.Capabilities node) {
+        boolean lists = !node.architectures().isEmpty();
+        if (embeds && !node.embeds()) {
+            return "embedding models";
+        }
+        if (!(lists ? node.architectures() : UNLISTED).contains(architecture)) {
+            return architecture + " models";
+        }
+        return newerTypes && !lists ? "IQ1, IQ2 and IQ3 tensors" : "";
+    }
+}

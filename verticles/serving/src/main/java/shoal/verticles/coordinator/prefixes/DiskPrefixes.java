@@ -1,0 +1,75 @@
+package shoal.verticles.coordinator.prefixes;
+
+import io.vertx.core.Future;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.peer.Peers;
+
+/** Has the nodes restore and keep the prefixes that the engine names. One event loop. */
+public final class DiskPrefixes {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskPrefixes.class);
+
+    private final Peers peers;
+    private final Profile profile;
+    private final CoordinatorDriver driver;
+    private final Predicate<NodeId> barred;
+    private @Nullable PipelinePrefixes last;
+
+    public DiskPrefixes(Peers peers, Profile profile, CoordinatorDriver driver, Predicate<NodeId> barred) {
+        this.peers = peers;
+        this.profile = profile;
+        this.driver = driver;
+        this.barred = barred;
+    }
+
+    /** It never fails. */
+    public Future<EngineInput> restore(EngineEffect.RestorePrefix wish) {
+        EngineEffect.Prefix prefix = wish.prefix();
+        PipelinePrefixes stages = stagesOf(prefix);
+        return subject(prefix)
+                .compose(subject -> stages.restore(subject, prefix.session(), wish.least(), wish.leastLent()))
+                .onFailure(failure -> LOG.info("a kept prefix is not used: {}", failure.getMessage()))
+                .otherwise(-1)
+                .map(positions -> new EngineInput.Restored(prefix.engine(), prefix.session(), positions));
+    }
+
+    public void keep(EngineEffect.Prefix prefix) {
+        PipelinePrefixes stages = stagesOf(prefix);
+        subject(prefix).onSuccess(subject -> stages.keep(subject, prefix.session()));
+    }
+
+    public void purge() {
+        PipelinePrefixes.purge(peers, driver.knownModel().manifest().modelRoot());
+    }
+
+    private PipelinePrefixes stagesOf(EngineEffect.Prefix prefix) {
+        if (last == null || !last.epoch().equals(prefix.pipeline().epoch())) {
+            last = new PipelinePrefixes(peers, profile, prefix.engine(), prefix.pipeline(), barred);
+        }
+        return last;
+    }
+
+    private Future<PrefixMessage.Subject> subject(EngineEffect.Prefix prefix) {
+        Hash256 model = driver.knownModel().manifest().modelRoot();
+        return peers.vertx()
+                .executeBlocking(
+                        () -> {
+                            int[] tokens = prefix.prompt().stream()
+                                    .mapToInt(Integer::intValue)
+                                    .toArray();
+                            return new PrefixMessage.Subject(
+                                    model, prefix.order(), PageHashes.of(tokens, tokens.length - 1));
+                        },
+                        false);
+    }
+}

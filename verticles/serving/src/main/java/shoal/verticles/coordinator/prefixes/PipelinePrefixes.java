@@ -1,0 +1,215 @@
+package shoal.verticles.coordinator.prefixes;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.prefix.Coverage;
+import shoal.codec.prefix.PrefixChoice;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/** Asks the nodes about kept prefixes for the stages of one pipeline. A node is lent only the layers that it computes there. */
+final class PipelinePrefixes {
+    private static final int MOST_ASKED = 64;
+    private static final Duration STAGE_FINDS = Duration.ofSeconds(10);
+
+    /** A node that computes nothing may be asleep, and every long prompt waits for this. */
+    private static final Duration OTHER_FINDS = Duration.ofSeconds(1);
+
+    private static final Duration FILE_WORK = Duration.ofMinutes(15);
+
+    private final Peers peers;
+    private final Profile profile;
+    private final long number;
+    private final Pipeline pipeline;
+    private final Predicate<NodeId> barred;
+
+    /** The cache type of all stages, once they have told the same. Otherwise their states would be labelled wrongly. */
+    private @Nullable String cache;
+
+    private record Answer(NodeId node, PrefixMessage.Found found) {}
+
+    PipelinePrefixes(Peers peers, Profile profile, long number, Pipeline pipeline, Predicate<NodeId> barred) {
+        this.barred = barred;
+        this.peers = peers;
+        this.profile = profile;
+        this.number = number;
+        this.pipeline = pipeline;
+    }
+
+    Epoch epoch() {
+        return pipeline.epoch();
+    }
+
+    /**
+     * Has all stages open a session with the longest kept beginning of a prompt. After a failure some of them may have it.
+     *
+     * @param least a shorter beginning is of no use
+     * @param leastLent files travel only for so many tokens more than the stages' own disks have
+     * @return its length, or 0 if nothing was done
+     */
+    Future<Integer> restore(PrefixMessage.Subject subject, long session, int least, int leastLent) {
+        return find(subject).compose(answers -> {
+            var layers =
+                    new LayerRange(0, pipeline.hops().getLast().shard().layers().last());
+            List<PrefixChoice.Source<NodeId>> own = ownLayers(answers);
+            var all = new ArrayList<>(own);
+            for (Answer answer : answers) {
+                if (profile.coordinator().trusts(answer.node())) {
+                    answer.found().coverages().forEach(each -> all.add(new PrefixChoice.Source<>(answer.node(), each)));
+                }
+            }
+            int near = PrefixChoice.longest(own, layers, subject.pages().positions());
+            int far = PrefixChoice.longest(all, layers, subject.pages().positions());
+            int length = far - near >= leastLent || near < least ? far : near;
+            if (length < least) {
+                return Future.succeededFuture(0);
+            }
+            return Future.join(IntStream.range(0, pipeline.hops().size())
+                            .mapToObj(stage ->
+                                    restore(subject.upTo(length), new PrefixMessage.Place(number, stage, session), all))
+                            .toList())
+                    .map(length);
+        });
+    }
+
+    /** What each stage's node has of that stage's layers. Nothing else is believed of a node that may not see tokens. */
+    private List<PrefixChoice.Source<NodeId>> ownLayers(List<Answer> answers) {
+        var sources = new ArrayList<PrefixChoice.Source<NodeId>>();
+        for (Answer answer : answers) {
+            pipeline.rangesOf(answer.node()).forEach(layers -> {
+                for (Coverage each : answer.found().coverages()) {
+                    int first = Math.max(layers.first(), each.layers().first());
+                    int last = Math.min(layers.last(), each.layers().last());
+                    if (first <= last) {
+                        sources.add(new PrefixChoice.Source<>(
+                                answer.node(),
+                                new Coverage(new LayerRange(first, last), each.positions(), each.snapshots())));
+                    }
+                }
+            });
+        }
+        return sources;
+    }
+
+    /** The answers of the nodes with the stages' cache type; none unless all stages have answered with the same. */
+    private Future<List<Answer>> find(PrefixMessage.Subject subject) {
+        var answers = new ArrayList<Answer>();
+        return peers.connected()
+                .compose(connected -> Future.join(connected.stream()
+                        .filter(this::mayBeAsked)
+                        .sorted(Comparator.comparing(node -> !pipeline.runsOn(node.id())))
+                        .limit(MOST_ASKED)
+                        .map(node -> ask(
+                                        node.id(),
+                                        new PrefixMessage.Find(subject),
+                                        PrefixMessage.Found.class,
+                                        pipeline.runsOn(node.id()) ? STAGE_FINDS : OTHER_FINDS)
+                                .map(found -> answers.add(new Answer(node.id(), found))))
+                        .toList()))
+                .transform(_ -> {
+                    List<String> types = answers.stream()
+                            .filter(answer -> pipeline.runsOn(answer.node()))
+                            .map(answer -> answer.found().cache())
+                            .toList();
+                    cache = types.size() == pipeline.nodes().size()
+                                    && Set.copyOf(types).size() == 1
+                            ? types.getFirst()
+                            : null;
+                    return Future.succeededFuture(answers.stream()
+                            .filter(answer -> answer.found().cache().equals(cache))
+                            .toList());
+                });
+    }
+
+    private boolean mayBeAsked(PeerConnection node) {
+        return node.has(Feature.PREFIXES)
+                && !barred.test(node.id())
+                && (pipeline.runsOn(node.id())
+                        || node.role() == Role.NODE
+                                && node.isTrusted()
+                                && node.cluster().equals(profile.cluster().name())
+                                && profile.coordinator().trusts(node.id()));
+    }
+
+    private Future<?> restore(
+            PrefixMessage.Subject subject, PrefixMessage.Place place, List<PrefixChoice.Source<NodeId>> sources) {
+        Pipeline.Hop hop = pipeline.hops().get(place.stage());
+        NodeId node = hop.node().id();
+        var loans = new ArrayList<PrefixMessage.Loan>();
+        return Future.join(
+                        PrefixChoice.shares(
+                                        sources,
+                                        hop.shard().layers(),
+                                        subject.pages().positions(),
+                                        node::equals)
+                                .stream()
+                                .filter(share -> !share.holder().equals(node))
+                                .map(share -> ask(
+                                                share.holder(),
+                                                new PrefixMessage.Lend(subject, share.layers()),
+                                                PrefixMessage.Lent.class,
+                                                FILE_WORK)
+                                        .map(lent -> loans.add(lent.loan().from(share.holder()))))
+                                .toList())
+                .compose(_ -> ask(
+                        node, new PrefixMessage.Restore(subject, place, loans), PrefixMessage.Done.class, FILE_WORK))
+                .onComplete(_ -> loans.forEach(loan -> ask(
+                        loan.lender(),
+                        new PrefixMessage.Return(loan.piecesRoot()),
+                        PrefixMessage.Done.class,
+                        STAGE_FINDS)));
+    }
+
+    static void purge(Peers peers, Hash256 model) {
+        peers.connected()
+                .onSuccess(connected -> connected.stream()
+                        .filter(node -> node.role() == Role.NODE)
+                        .forEach(node -> ask(
+                                peers,
+                                node.id(),
+                                new PrefixMessage.Purge(model),
+                                PrefixMessage.Done.class,
+                                FILE_WORK)));
+    }
+
+    /** Each node logs it if it cannot. */
+    void keep(PrefixMessage.Subject subject, long session) {
+        (cache == null ? find(subject) : Future.succeededFuture()).onSuccess(_ -> {
+            for (int stage = 0; cache != null && stage < pipeline.hops().size(); stage++) {
+                var keep = new PrefixMessage.Keep(subject, new PrefixMessage.Place(number, stage, session));
+                ask(pipeline.hops().get(stage).node().id(), keep, PrefixMessage.Done.class, FILE_WORK);
+            }
+        });
+    }
+
+    private <A extends PrefixMessage> Future<A> ask(
+            NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
+        return ask(peers, node, question, answer, timeout);
+    }
+
+    private static <A extends PrefixMessage> Future<A> ask(
+            Peers peers, NodeId node, PrefixMessage question, Class<A> answer, Duration timeout) {
+        return peers.connect(node)
+                .compose(peer -> peer.has(Feature.PREFIXES)
+                        ? peer.ask(StreamKind.PREFIX, question.toFrame(), timeout)
+                        : Future.failedFuture(peer + " is too old to keep prefixes"))
+                .map(frame -> answer.cast(PrefixMessage.of(frame)));
+    }
+}

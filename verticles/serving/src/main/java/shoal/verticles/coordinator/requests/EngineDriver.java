@@ -1,0 +1,163 @@
+package shoal.verticles.coordinator.requests;
+
+import java.security.SecureRandom;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.CheckOutcome;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.coordinator.audits.Audits;
+import shoal.verticles.coordinator.experts.Gatekeeping;
+import shoal.verticles.coordinator.model.DraftModel;
+import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.prefixes.DiskPrefixes;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.trace.Tracer;
+
+/** Carries out what the {@link Engine} decides, and gives each request's events to whoever submitted it. One event loop. */
+public final class EngineDriver {
+    private static final Logger LOG = LoggerFactory.getLogger(EngineDriver.class);
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    private final CoordinatorDriver driver;
+    private final StageStreams stages;
+    private final Audits audits;
+    private final DiskPrefixes prefixes;
+    private final Gatekeeping gatekeeping;
+    private final Tracer tracer;
+    private final Map<Long, Submitted> submitted = new HashMap<>();
+    private @Nullable DraftModel draft;
+
+    private record Submitted(
+            Request request,
+            Consumer<RequestEvent> listener,
+            @Nullable GenerationTrace trace) {}
+
+    public EngineDriver(
+            CoordinatorDriver driver,
+            StageStreams stages,
+            Audits audits,
+            DiskPrefixes prefixes,
+            Gatekeeping gatekeeping,
+            Tracer tracer) {
+        this.driver = driver;
+        this.stages = stages;
+        this.audits = audits;
+        this.prefixes = prefixes;
+        this.gatekeeping = gatekeeping;
+        this.tracer = tracer;
+    }
+
+    /** A number other than 0 that no peer can guess. */
+    public static long newId() {
+        return RANDOM.nextLong() | 1;
+    }
+
+    public void draftWith(@Nullable DraftModel model) {
+        draft = model;
+    }
+
+    /**
+     * @param origin null for a request that is not traced
+     * @param listener if it throws, it hears of a failure next
+     */
+    public void submit(Request request, GenerationTrace.@Nullable Origin origin, Consumer<RequestEvent> listener) {
+        GenerationTrace trace = origin == null || !tracer.isOn()
+                ? null
+                : GenerationTrace.begin(tracer, origin, driver, request, stages);
+        submitted.put(request.id(), new Submitted(request, listener, trace));
+        driver.feed(new EngineInput.Submit(request));
+    }
+
+    public void cancel(long request) {
+        driver.feed(new EngineInput.Abort(request, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+    }
+
+    public void carryOut(EngineEffect effect) {
+        switch (effect) {
+            case EngineEffect.Send wish -> stages.send(wish);
+            case EngineEffect.Tell(long request, RequestEvent event) -> tell(request, event);
+            case EngineEffect.Join wish -> stages.join(wish, () -> audits.joined(wish.engine(), wish.pipeline()));
+            case EngineEffect.CloseStage wish -> stages.close(wish);
+            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish) ->
+                Objects.requireNonNull(draft)
+                        .guess(wish, guesses -> driver.feed(new EngineInput.Drafted(engine, guesses)));
+            case EngineEffect.Experts(Frame.ExpertReport report) -> gatekeeping.hear(report);
+            case EngineEffect.RestorePrefix wish -> prefixes.restore(wish).onSuccess(driver::feed);
+            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix) -> prefixes.keep(prefix);
+            case EngineEffect.PurgePrefixes() -> prefixes.purge();
+            case EngineEffect.BeginAudit wish -> audits.begin(wish);
+            case EngineEffect.Check wish -> audits.check(wish);
+            case EngineEffect.EndAudit(long session) -> audits.end(session);
+            case EngineEffect.Doubt(List<NodeId> suspects, String why) -> audits.doubt(suspects, why);
+            case EngineEffect.Note(boolean warning, String text) ->
+                LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
+            case EngineEffect.Replicate _,
+                    EngineEffect.DropFollower _,
+                    EngineEffect.Slow _,
+                    EngineEffect.Proven _,
+                    EngineEffect.Trouble _,
+                    EngineEffect.Outranked _ ->
+                throw new IllegalArgumentException(effect.getClass().getSimpleName() + " is another part's");
+        }
+    }
+
+    private void tell(long id, RequestEvent event) {
+        Submitted of = submitted.get(id);
+        if (of == null) {
+            return;
+        }
+        if (of.trace() != null) {
+            of.trace().hear(event);
+        }
+        gatekeeping.hear(of.request(), event);
+        of.listener().accept(event);
+        if (event instanceof RequestEvent.End) {
+            submitted.remove(id);
+        }
+    }
+
+    /** An effect threw. The requests that it was for end with an error, and all others go on. */
+    public void failed(EngineEffect effect, Throwable fault) {
+        String message = Engine.ownFault(fault);
+        switch (effect) {
+            case EngineEffect.Tell(long request, RequestEvent _) -> {
+                driver.feedNow(new EngineInput.Abort(request, ErrorCode.INTERNAL, message));
+                try {
+                    tell(request, new RequestEvent.Failed(ErrorCode.INTERNAL, message));
+                } finally {
+                    submitted.remove(request);
+                }
+            }
+            case EngineEffect.Send wish -> driver.feedNow(new EngineInput.Unsent(wish.engine(), wish.frame(), message));
+            case EngineEffect.Join wish ->
+                driver.feed(new EngineInput.Unreachable(
+                        wish.engine(), wish.pipeline().epoch(), message));
+            case EngineEffect.BeginAudit wish -> driver.feed(new EngineInput.AuditBegun(wish.session()));
+            case EngineEffect.Check wish ->
+                driver.feed(new EngineInput.Checked(wish, new CheckOutcome.Unclear(message, List.of())));
+            case EngineEffect.RestorePrefix(EngineEffect.Prefix prefix, int _, int _) ->
+                driver.feed(new EngineInput.Restored(prefix.engine(), prefix.session(), -1));
+            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish) ->
+                driver.feed(new EngineInput.Drafted(
+                        engine,
+                        new Scheduler.Input.Guessed(
+                                wish.session(), wish.line(), wish.tokens().size(), List.of())));
+            default -> {} // Nothing waits for these.
+        }
+    }
+}

@@ -1,0 +1,202 @@
+package shoal.verticles.coordinator.requests;
+
+import java.nio.charset.StandardCharsets;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.model.text.reply.Continuation;
+import shoal.bridge.model.text.reply.ReplyDecoder;
+import shoal.bridge.model.text.reply.ToolSignatures;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.PictureSpan;
+import shoal.codec.command.CommandException;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestFeature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Local;
+import shoal.verticles.coordinator.images.PictureChat;
+import shoal.verticles.coordinator.model.Model;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * A request that is ready to run: its prompt's tokens, its sampling with the grammar that its tools call for, and its decoder.
+ *
+ * <p>A standby coordinator needs the tools and the continuation to decode the same events. The journal carries them as a comment
+ * before the grammar, the only field of {@link Frame.JournalBegun} with room for them, so that older coordinators can follow it.
+ */
+record PreparedRequest(
+        List<Integer> prompt, Sampling sampling, Continuation from, ToolSignatures tools, ReplyDecoder decoder) {
+    private static final String COMMENT = "# shoal reply ";
+
+    /** Stands for no grammar after the comment, because a comment alone is no GBNF. */
+    private static final String ANY_TEXT = "root ::= .* # no grammar";
+
+    /** Blocks. @throws CommandException if the request cannot be run */
+    static PreparedRequest of(Model model, Local.StartGeneration job, @Nullable PictureChat pictures) {
+        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)) {
+            model.encode(job.prompt(), false, false);
+            return inherited(model, begun);
+        }
+        Sampling sampling = job.chosen().over(model.recommended()).applyTo(job.sampling());
+        Local.Resumed resumed = job.resumed();
+        // Images are found by their places in the prompt, so one that has any is tokenized anew.
+        Local.Prompt tokens = pictures != null
+                ? new Local.Prompt.Tokens(pictures.prompt().tokens())
+                : resumed != null ? new Local.Prompt.Tokens(resumed.prompt()) : job.prompt();
+        return of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
+                .endingAt(job.endTokens(), model);
+    }
+
+    private static PreparedRequest of(
+            Model model, Local.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
+        ChatFormat format = model.chat();
+        if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
+            return new PreparedRequest(
+                    prompt, sampling, Continuation.NONE, ToolSignatures.NONE, model.plainDecoder(prompt, stop));
+        }
+        try {
+            Continuation from = Continuation.of(chat.messages(), chat.variables());
+            ToolSignatures tools = format.signatures(chat.tools(), chat.toolChoice());
+            String grammar = sampling.grammar();
+            if (grammar.isEmpty() || chat.responseSchema() != null) {
+                grammar = format.grammar(prompt, from, chat.tools(), chat.toolChoice(), chat.responseSchema());
+                if (!fits(grammar)) {
+                    throw new CommandException("the grammar of these schemas has more than "
+                            + Sampling.MAX_GRAMMAR_BYTES + " bytes; offer fewer tools, or name one in tool_choice");
+                }
+                model.check(sampling.withGrammar(grammar));
+            }
+            return new PreparedRequest(
+                    prompt,
+                    sampling.withGrammar(grammar),
+                    from,
+                    tools,
+                    format.decoder(prompt, from, tools, stop, grammar));
+        } catch (MalformedException refused) {
+            throw new CommandException(String.valueOf(refused.getMessage()));
+        }
+    }
+
+    /** Bars the model's end tokens if the client wants that, as llama.cpp does. @throws CommandException if it cannot be done */
+    private PreparedRequest endingAt(Local.EndTokens wanted, Model model) {
+        if (!wanted.ignoresOwn()) {
+            return this;
+        }
+        if (!sampling.grammar().isEmpty()) {
+            throw new CommandException(
+                    "ignore_eos cannot be kept under a grammar, a schema or a required call, which end; leave one of them out");
+        }
+        Set<Integer> ends = model.tokenizer().endOfGeneration();
+        List<Sampling.Bias> biases = Stream.concat(
+                        sampling.logitBias().stream().filter(bias -> !ends.contains(bias.token())),
+                        ends.stream().map(end -> new Sampling.Bias(end, Float.NEGATIVE_INFINITY)))
+                .toList();
+        if (biases.size() > Sampling.MAX_BIASES) {
+            throw new CommandException("ignore_eos takes " + ends.size() + " of the " + Sampling.MAX_BIASES
+                    + " entries of logit_bias; send fewer");
+        }
+        return new PreparedRequest(prompt, sampling.withLogitBias(biases), from, tools, decoder);
+    }
+
+    /** The request that another coordinator has journalled. */
+    private static PreparedRequest inherited(Model model, Frame.JournalBegun begun) {
+        String grammar = begun.sampling().grammar();
+        Continuation from = Continuation.NONE;
+        ToolSignatures tools = ToolSignatures.NONE;
+        if (grammar.startsWith(COMMENT)) {
+            String[] lines = grammar.split("\n", 2);
+            String[] fields = lines[0].substring(COMMENT.length()).split(" ", 2);
+            from = Continuation.valueOf(fields[0]);
+            tools = ToolSignatures.fromJson(fields[1]);
+            grammar = lines[1].equals(ANY_TEXT) ? "" : lines[1];
+        }
+        ChatFormat format = model.chat();
+        ReplyDecoder decoder = format != null && isChat(begun)
+                ? format.decoder(begun.prompt(), from, tools, begun.stop(), grammar)
+                : model.plainDecoder(begun.prompt(), begun.stop());
+        return new PreparedRequest(begun.prompt(), begun.sampling().withGrammar(grammar), from, tools, decoder);
+    }
+
+    /** The sampling as the journal holds it; null if the tools leave it too large. */
+    private @Nullable Sampling journalled() {
+        String grammar = sampling.grammar();
+        if (tools.isEmpty() && from == Continuation.NONE && !grammar.startsWith(COMMENT)) {
+            return sampling;
+        }
+        String both = COMMENT + from + " " + tools.toJson() + "\n" + (grammar.isEmpty() ? ANY_TEXT : grammar);
+        return fits(both) ? sampling.withGrammar(both) : null;
+    }
+
+    private static boolean isChat(Frame.JournalBegun begun) {
+        return JsonMapper.shared().readTree(begun.form()).path("chat").asBoolean(false);
+    }
+
+    /** Whether this is the very prompt that another coordinator has accepted. */
+    boolean isResumed(Local.StartGeneration job) {
+        return job.resumed() instanceof Local.Resumed resumed
+                && resumed.prompt().equals(prompt);
+    }
+
+    /** How far the client is. */
+    Progress progress(Local.StartGeneration job) {
+        Progress had = job.resumed() instanceof Local.Resumed resumed ? resumed.progress() : Progress.NONE;
+        return had.tokens().isEmpty() || isResumed(job)
+                ? had
+                : new Progress(had.tokens(), had.provenance().inexact(), had.recoveries());
+    }
+
+    Request request(long id, Local.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
+        Local.Client client = job.client();
+        var features = EnumSet.of(RequestFeature.DRAFTS);
+        if (job.scorePrompt()) {
+            features.add(RequestFeature.PROMPT_SCORES);
+        }
+        if (!job.endTokens().further().isEmpty()) {
+            features.add(RequestFeature.STOP_TOKENS);
+        }
+        if (client.receipt()) {
+            features.add(RequestFeature.RECEIPT);
+        }
+        String form = client.form();
+        Sampling journalled = form == null ? null : journalled();
+        return new Request(
+                id,
+                client.user(),
+                client.streamed() ? Request.Audience.STREAM : Request.Audience.WHOLE,
+                features,
+                prompt,
+                maxTokens,
+                sampling,
+                images,
+                progress,
+                form == null || journalled == null
+                        ? null
+                        : new Frame.JournalBegun(
+                                client.answer(),
+                                form,
+                                client.user(),
+                                prompt,
+                                maxTokens,
+                                journalled,
+                                job.stop(),
+                                job.chances()),
+                List.of());
+    }
+
+    GenerationTrace.Origin origin(Local.StartGeneration job) {
+        boolean isChat = job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+                ? isChat(begun)
+                : job.prompt() instanceof Local.Prompt.Chat;
+        return new GenerationTrace.Origin(
+                job.client().trace(), isChat, job.client().answer());
+    }
+
+    private static boolean fits(String grammar) {
+        return grammar.getBytes(StandardCharsets.UTF_8).length <= Sampling.MAX_GRAMMAR_BYTES;
+    }
+}

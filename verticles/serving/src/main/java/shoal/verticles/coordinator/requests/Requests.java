@@ -1,0 +1,276 @@
+package shoal.verticles.coordinator.requests;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.PictureSpan;
+import shoal.codec.command.CommandException;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Progress;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.AnswerClock;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.audits.Audits;
+import shoal.verticles.coordinator.images.PictureChat;
+import shoal.verticles.coordinator.images.Pictures;
+import shoal.verticles.coordinator.model.Embedder;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+
+/** Takes the jobs of the HTTP APIs: it turns conversations, images and texts to embed into requests of tokens. One event loop. */
+public final class Requests {
+    private final Vertx vertx;
+    private final Profile profile;
+    private final CommandBus bus;
+    private final CoordinatorDriver driver;
+    private final EngineDriver engine;
+    private final Audits audits;
+    private final Pictures pictures;
+    private final ModelPreset preset;
+    private final Supplier<String> waitingReason;
+
+    /** By the ids of their jobs. */
+    private final Map<String, Running> running = new HashMap<>();
+
+    /** @param response null for an embedding */
+    private record Running(long request, @Nullable ResponseStream response) {}
+
+    public Requests(
+            Vertx vertx,
+            Profile profile,
+            CommandBus bus,
+            CoordinatorDriver driver,
+            EngineDriver engine,
+            Audits audits,
+            Pictures pictures,
+            ModelPreset preset,
+            Supplier<String> waitingReason) {
+        this.vertx = vertx;
+        this.profile = profile;
+        this.bus = bus;
+        this.driver = driver;
+        this.engine = engine;
+        this.audits = audits;
+        this.pictures = pictures;
+        this.preset = preset;
+        this.waitingReason = waitingReason;
+    }
+
+    public void start() {
+        bus.answerLocally(
+                Addresses.START_GENERATION,
+                job -> admit(withPreset(job, preset), List.of(), new AnswerClock(System.nanoTime())));
+        bus.answerLocally(Addresses.EMBED, this::embed);
+        bus.answerLocally(Addresses.TOKENIZE, this::tokenize);
+        bus.answerLocally(Addresses.JOURNAL, wish -> {
+            Journal.Answer answer = inJournal(wish.answer());
+            return Future.succeededFuture(new Local.InJournal(answer == null ? null : answer.begun()));
+        });
+        bus.listen(Addresses.FINISH_GENERATION, wish -> {
+            if (running.get(wish.id()) instanceof Running(long _, ResponseStream response) && response != null) {
+                response.finish();
+            }
+        });
+        bus.listen(Addresses.CANCEL_GENERATION, wish -> {
+            if (running.remove(wish.id()) instanceof Running job) {
+                engine.cancel(job.request());
+            }
+        });
+    }
+
+    /** Gives a job what it leaves to the model's preset. The journal has the result, so a successor applies nothing twice. */
+    static Local.StartGeneration withPreset(Local.StartGeneration job, ModelPreset preset) {
+        return job.prompt() instanceof Local.Prompt.Journalled
+                ? job
+                : job.asking(
+                        withPreset(job.prompt(), preset),
+                        job.maxTokens() == 0 ? preset.maxTokens() : job.maxTokens(),
+                        job.stop().isEmpty() ? preset.stop() : job.stop(),
+                        job.truncation());
+    }
+
+    private static Local.Prompt withPreset(Local.Prompt prompt, ModelPreset preset) {
+        return prompt instanceof Local.Prompt.Chat chat ? chat.with(preset.complete(chat.messages())) : prompt;
+    }
+
+    private Future<Local.Tokenized> tokenize(Local.Tokenize wish) {
+        Model model = driver.serving();
+        Local.Prompt prompt = withPreset(wish.prompt(), preset);
+        return PictureChat.hasPictures(prompt)
+                ? pictures.read(model, prompt)
+                        .map(chat -> model.tokenized(chat.prompt().tokens()))
+                : vertx.executeBlocking(
+                        () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
+    }
+
+    private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock) {
+        Model model = driver.serving();
+        return PictureChat.hasPictures(job.prompt())
+                ? pictures.read(model, job.prompt()).compose(chat -> admit(job, warnings, clock, chat))
+                : admit(job, warnings, clock, null);
+    }
+
+    private Future<Local.Admission> admit(
+            Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock, @Nullable PictureChat chat) {
+        Model model = driver.knownModel();
+        int context = driver.contextLength(profile);
+        return vertx.executeBlocking(() -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
+            List<Integer> prompt = prepared.prompt();
+            Local.Truncation truncation = job.truncation();
+            if (truncation != null
+                    && !prepared.isResumed(job)
+                    && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
+                return vertx.executeBlocking(() -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
+                        .compose(rest -> admit(
+                                job.asking(rest.prompt(), job.maxTokens(), job.stop(), null),
+                                List.of(rest.warning()),
+                                clock));
+            }
+            if (prompt.size() >= context) {
+                return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
+            }
+            var accepted = new Local.GenerationAccepted(
+                    preset.names().isEmpty() ? model.name() : preset.names().getFirst(),
+                    model.tokenized(prompt),
+                    chat == null
+                            ? warnings
+                            : Stream.concat(warnings.stream(), chat.warnings().stream())
+                                    .toList());
+            int maxTokens = Math.min(
+                    context - prompt.size(), job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
+            return submit(job, prepared, maxTokens, chat, clock, accepted);
+        });
+    }
+
+    private Future<Local.Admission> submit(
+            Local.StartGeneration job,
+            PreparedRequest prepared,
+            int maxTokens,
+            @Nullable PictureChat chat,
+            AnswerClock clock,
+            Local.Admission accepted) {
+        var response = new ResponseStream(
+                driver,
+                audits,
+                prepared.decoder(),
+                job.endTokens().further(),
+                job.chances(),
+                clock,
+                news -> bus.tell(Addresses.generation(job.id()), news));
+        Progress progress = prepared.progress(job);
+        driver.knownModel().check(progress, maxTokens);
+        response.skip(progress);
+        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+                && progress.tokens().isEmpty()) {
+            Journal.Answer answer = inJournal(begun.id());
+            if (answer == null) {
+                return Future.succeededFuture(
+                        new Local.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
+            }
+            progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
+            if (answer.ended() instanceof Frame.JournalEnded end) {
+                response.accept(new RequestEvent.Finished(
+                        end.reason(),
+                        Objects.requireNonNull(driver.accepting()),
+                        progress.provenance(),
+                        progress.recoveries(),
+                        null));
+                return Future.succeededFuture(accepted);
+            }
+        }
+        List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
+        Pictures.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat);
+        if (held == null && !images.isEmpty()) {
+            return Future.succeededFuture(new Local.GenerationNews.Broken(
+                    ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
+        }
+        long id = response.request();
+        running.put(job.id(), new Running(id, response));
+        engine.submit(
+                prepared.request(id, job, response.limit(maxTokens), images, progress), prepared.origin(job), event -> {
+                    response.accept(event);
+                    if (event instanceof RequestEvent.End) {
+                        running.remove(job.id());
+                        if (held != null) {
+                            held.release().run();
+                        }
+                    }
+                });
+        Future<Local.Admission> admission = response.accepted()
+                .map(accepted)
+                .otherwise(failure -> new Local.GenerationNews.Broken(
+                        CommandException.codeOf(failure), String.valueOf(failure.getMessage())));
+        if (held == null) {
+            return admission;
+        }
+        held.feed()
+                .onComplete((feed, failure) -> driver.feed(
+                        failure == null
+                                ? new EngineInput.ImagesEncoded(
+                                        id, (from, to, sink) -> feed.rows(from, to, sink::accept))
+                                : new EngineInput.Abort(id, ErrorCode.LOST, String.valueOf(failure.getMessage()))));
+        // It is accepted once its images are decoded, so that its client is kept alive while the projector runs.
+        return held.decoded().compose(_ -> admission);
+    }
+
+    private Journal.@Nullable Answer inJournal(String id) {
+        Coordinator state = driver.state();
+        return state == null ? null : state.resumable(id);
+    }
+
+    private Future<Local.EmbedOutcome> embed(Local.Embed job) {
+        Model model = driver.serving();
+        if (!waitingReason.get().isEmpty()) {
+            return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.LOST, waitingReason.get()));
+        }
+        Embedder embedder = Objects.requireNonNull(model.embedder(), "the model does not embed");
+        int width = embedder.pooling().width();
+        if (job.dimensions() > width) {
+            throw new CommandException(
+                    "dimensions is " + job.dimensions() + ", allowed are 1.." + width + " with " + model.name());
+        }
+        int limit = driver.contextLength(profile);
+        long id = EngineDriver.newId();
+        running.put(job.id(), new Running(id, null));
+        return vertx.executeBlocking(() -> embedder.tokens(job, model, limit))
+                .compose(texts -> {
+                    Promise<Local.EmbedOutcome> outcome = Promise.promise();
+                    if (texts.getLast().length > limit) {
+                        outcome.complete(new Local.PromptTooLong(texts.getLast().length, limit));
+                    } else if (!running.containsKey(job.id())) {
+                        outcome.complete(
+                                new Local.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+                    } else {
+                        engine.submit(Request.embedding(id, texts), null, event -> {
+                            if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {
+                                outcome.complete(new Local.Embedded(
+                                        vectors,
+                                        texts.stream()
+                                                .mapToInt(text -> text.length)
+                                                .sum()));
+                            } else if (event instanceof RequestEvent.Failed(ErrorCode code, String message)) {
+                                outcome.tryComplete(new Local.GenerationNews.Broken(code, message));
+                            }
+                        });
+                    }
+                    return outcome.future();
+                })
+                .andThen(_ -> running.remove(job.id()));
+    }
+}

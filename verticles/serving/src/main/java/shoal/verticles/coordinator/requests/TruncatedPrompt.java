@@ -1,0 +1,83 @@
+package shoal.verticles.coordinator.requests;
+
+import java.util.List;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.command.CommandException;
+import shoal.verticles.bus.Local;
+import shoal.verticles.coordinator.images.PictureChat;
+import shoal.verticles.coordinator.model.Model;
+
+/** What is left of a prompt that was too long, and the words that tell its client so. */
+record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
+    /** A truncated prompt leaves this part of the context to an answer that may be as long. */
+    private static final int ANSWER_PART = 4;
+
+    /**
+     * Blocks. A conversation loses its oldest turns, a text its first tokens, and a gap its outer ends. The result may still not fit the context.
+     *
+     * @param tokens of the whole prompt
+     * @throws CommandException if the prompt cannot be brought down to a count that the client has named
+     */
+    static TruncatedPrompt of(
+            Local.StartGeneration request,
+            Local.Truncation wanted,
+            List<Integer> tokens,
+            @Nullable PictureChat pictures,
+            Model model,
+            int context) {
+        int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
+        int limit = wanted.maxTokens() < context ? wanted.maxTokens() : context - answer;
+        return switch (request.prompt()) {
+            case Local.Prompt.Text _, Local.Prompt.Tokens _, Local.Prompt.Journalled _ ->
+                text(tokens, limit, wanted.keepsStart(), model);
+            case Local.Prompt.Gap gap ->
+                new TruncatedPrompt(
+                        new Local.Prompt.Tokens(model.encode(gap, limit)),
+                        Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
+                                + ": what is farthest from the gap is left out"));
+            case Local.Prompt.Chat chat ->
+                chat(chat, pictures, tokens.size(), limit, wanted.maxTokens() < context, model);
+        };
+    }
+
+    private static TruncatedPrompt text(List<Integer> tokens, int limit, boolean keepsStart, Model model) {
+        // A model needs its begin token, which is a control token and so has no text.
+        int begin = limit > 1 && model.tokenizer().bytes(tokens.getFirst(), false).length == 0 ? 1 : 0;
+        List<Integer> kept = keepsStart
+                ? tokens.subList(0, limit)
+                : Stream.concat(tokens.stream().limit(begin), tokens.stream().skip(tokens.size() - limit + begin))
+                        .toList();
+        return new TruncatedPrompt(
+                new Local.Prompt.Tokens(kept),
+                Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
+                        + ": its " + (keepsStart ? "end" : "start") + " is left out"));
+    }
+
+    private static TruncatedPrompt chat(
+            Local.Prompt.Chat chat,
+            @Nullable PictureChat pictures,
+            int tokens,
+            int limit,
+            boolean isNamed,
+            Model model) {
+        var turns = new Turns(chat.messages());
+        IntUnaryOperator size = cut -> pictures == null
+                ? model.encode(turns.from(cut, chat), null).size()
+                : pictures.prompt(turns.from(cut, pictures.marked())).tokens().size();
+        int cut = turns.firstCut(each -> size.applyAsInt(each) <= limit);
+        if (isNamed && size.applyAsInt(cut) > limit) {
+            throw new CommandException("truncate_prompt_tokens is " + limit
+                    + ", but the system prompt and the newest turn have " + size.applyAsInt(cut)
+                    + " tokens; raise it, or shorten them");
+        }
+        Local.Prompt.Chat kept = turns.from(cut, chat);
+        int all = chat.messages().size();
+        return new TruncatedPrompt(
+                kept,
+                Local.Warning.truncated("the prompt of " + tokens + " tokens was truncated: "
+                        + (all - kept.messages().size()) + " of its " + all
+                        + " messages are left out, the oldest first"));
+    }
+}

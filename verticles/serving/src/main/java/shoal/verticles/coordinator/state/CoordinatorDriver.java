@@ -1,0 +1,143 @@
+package shoal.verticles.coordinator.state;
+
+import io.vertx.core.Context;
+import io.vertx.core.Vertx;
+import java.util.Objects;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.command.CommandException;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.CoordinatorInput;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Duty;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.driver.MachineDriver;
+
+/** Runs the {@link Coordinator} once its model is known, and is every other part's way to it. One event loop. */
+public final class CoordinatorDriver {
+    private final Vertx vertx;
+    private final Context context;
+    private @Nullable Model model;
+    private @Nullable Coordinator machine;
+    private @Nullable MachineDriver<CoordinatorInput, CoordinatorEffect> driver;
+
+    /** Why the model is not found yet. */
+    private String trouble = "it waits for the model's vocabulary file.";
+
+    public CoordinatorDriver(Vertx vertx) {
+        this.vertx = vertx;
+        context = vertx.getOrCreateContext();
+    }
+
+    /** Call it on the verticle's own context. */
+    public void begin(
+            Model found,
+            Coordinator decides,
+            Consumer<CoordinatorEffect> effects,
+            BiConsumer<CoordinatorEffect, Throwable> failed) {
+        model = found;
+        machine = decides;
+        driver = new MachineDriver<>(vertx, decides, new EngineInput.Tick(), effects, failed);
+    }
+
+    public void stop() {
+        if (driver != null) {
+            driver.stop();
+        }
+    }
+
+    /** Returns whether the reason is news. */
+    public boolean troubled(String reason) {
+        boolean isNews = !reason.equals(trouble);
+        trouble = reason;
+        return isNews;
+    }
+
+    /** Replies of the bus come on duplicates of the context, and the driver would queue their inputs behind later ones. So all are queued. */
+    public void feed(CoordinatorInput input) {
+        context.runOnContext(_ -> feedNow(input));
+    }
+
+    public void feed(UpkeepInput input) {
+        feed(new CoordinatorInput.Placement(input));
+    }
+
+    public void feed(Succession.Input input) {
+        feed(new CoordinatorInput.Election(input));
+    }
+
+    /** For the token path, whose inputs come on the context itself. */
+    public void feedNow(CoordinatorInput input) {
+        if (driver != null) {
+            driver.feed(input);
+        }
+    }
+
+    /** Null until the model is known. */
+    public @Nullable Model model() {
+        return model;
+    }
+
+    public Model knownModel() {
+        return Objects.requireNonNull(model, "the model is not known yet");
+    }
+
+    /** For queries; null until the model is known. */
+    public @Nullable Coordinator state() {
+        return machine;
+    }
+
+    /** Null unless this coordinator leads. */
+    public @Nullable Engine engine() {
+        return machine == null ? null : machine.engine();
+    }
+
+    /** As {@link Coordinator#ready}. */
+    public @Nullable Pipeline ready() {
+        return machine == null ? null : machine.ready();
+    }
+
+    /** As {@link Coordinator#accepting}. */
+    public @Nullable Pipeline accepting() {
+        return machine == null ? null : machine.accepting();
+    }
+
+    /** @throws CommandException with the reason, while requests are refused */
+    public Model serving() {
+        if (accepting() == null) {
+            throw new CommandException(ErrorCode.NOT_READY, whyNotReady());
+        }
+        return knownModel();
+    }
+
+    public String whyNotReady() {
+        return machine == null ? "the swarm is not ready: " + trouble : machine.whyNotReady();
+    }
+
+    public Frame.OnDuty onDuty() {
+        Duty duty = machine == null ? Duty.NOT_READY : machine.duty(MachineDriver.nowNanos());
+        return new Frame.OnDuty(
+                model == null ? Hash256.ZERO : model.manifest().modelRoot(),
+                duty,
+                duty == Duty.SERVING ? "" : Bounds.abridge(whyNotReady(), Frame.MAX_TEXT_BYTES / 3));
+    }
+
+    /** The shortest context among the model's, this machine's and the stages'. */
+    public int contextLength(Profile profile) {
+        Engine engine = engine();
+        return Math.min(
+                engine == null ? Integer.MAX_VALUE : engine.contextLength(),
+                knownModel().contextLength(profile.compute().contextLength()));
+    }
+}

@@ -1,0 +1,178 @@
+package shoal.verticles.coordinator.status;
+
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.dht.DhtKeys;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Availability;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.coordinator.nodes.Watch;
+
+/**
+ * Lists the machines, and what each does now. A lost one is not shown. A node that is too busy to answer, but not lost, is shown
+ * as it was last heard of; any other machine that does not answer is not shown.
+ */
+public final class SwarmStatus {
+    private static final Duration TIMEOUT = Duration.ofSeconds(1);
+
+    private final CommandBus bus;
+    private final Commands commands;
+    private final Profile profile;
+    private final NodeId self;
+    private final Members members;
+    private final Watch watch;
+    private final Supplier<@Nullable Pipeline> pipeline;
+    private final Supplier<List<Local.GroupState>> groups;
+    private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
+    private Local.ProvidersFound listed = new Local.ProvidersFound(List.of());
+
+    public SwarmStatus(
+            CommandBus bus,
+            Commands commands,
+            Profile profile,
+            NodeId self,
+            Members members,
+            Watch watch,
+            Supplier<@Nullable Pipeline> pipeline,
+            Supplier<List<Local.GroupState>> groups) {
+        this.bus = bus;
+        this.commands = commands;
+        this.profile = profile;
+        this.self = self;
+        this.members = members;
+        this.watch = watch;
+        this.pipeline = pipeline;
+        this.groups = groups;
+    }
+
+    /** Asks every machine that is known or listed in the DHT; takes two seconds at most. */
+    Future<List<Local.NodeState>> machines() {
+        return bus.ask(
+                        Addresses.FIND_PROVIDERS,
+                        new Local.FindProviders(
+                                DhtKeys.cluster(profile.cluster().name())))
+                // A lookup waits long for a machine that has just died, which is when people look here.
+                .onSuccess(found -> listed = found)
+                .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .otherwise(_ -> listed)
+                .compose(providers -> {
+                    var ids = new TreeSet<>(members.ids());
+                    providers
+                            .records()
+                            .forEach(
+                                    signed -> ids.add(signed.record().provider().id()));
+                    ids.add(self);
+                    ids.removeIf(watch::isLost);
+                    lastHeard.keySet().retainAll(ids);
+                    var asking = new ArrayList<Future<?>>();
+                    for (NodeId id : ids) {
+                        asking.add(commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, TIMEOUT)
+                                .onSuccess(machine -> lastHeard.put(id, machine))
+                                .onFailure(_ -> silent(id)));
+                    }
+                    return Future.join(asking).transform(_ -> {
+                        var states = new ArrayList<Local.NodeState>();
+                        for (NodeId id : ids) {
+                            Result.Capabilities machine = lastHeard.get(id);
+                            if (machine != null && !watch.isLost(id)) {
+                                states.add(stateOf(machine));
+                            }
+                        }
+                        states.sort(Comparator.comparing(Local.NodeState::role).thenComparing(Local.NodeState::node));
+                        return Future.succeededFuture(states);
+                    });
+                });
+    }
+
+    /** Counts the known nodes by state. It asks no machine, so a spare and an idle node both count as available. */
+    Map<String, Integer> nodeCounts() {
+        var counts = new TreeMap<>(
+                Map.of("serving", 0, "helping", 0, "available", 0, "leaving", 0, "resting", 0, "barred", 0));
+        Pipeline through = pipeline.get();
+        for (NodeId node : members.ids()) {
+            if (!watch.isLost(node)) {
+                counts.merge(
+                        state(
+                                node,
+                                through != null && through.runsOn(node)
+                                        ? "serving"
+                                        : helps(node) ? "helping" : "available"),
+                        1,
+                        Integer::sum);
+            }
+        }
+        return counts;
+    }
+
+    private boolean helps(NodeId node) {
+        return groups.get().stream()
+                .flatMap(group -> group.members().stream())
+                .anyMatch(member -> member.node().equals(node) && member.part() != Local.GroupMember.Part.UNLINKED);
+    }
+
+    private String state(NodeId node, String whileWorking) {
+        Availability availability = watch.availability(node);
+        return members.isBarred(node)
+                ? "barred"
+                : availability == Availability.WORKING ? whileWorking : availability.text();
+    }
+
+    private void silent(NodeId id) {
+        Result.Capabilities known = members.get(id);
+        if (known == null) {
+            lastHeard.remove(id);
+        } else {
+            lastHeard.putIfAbsent(id, known);
+        }
+    }
+
+    private Local.NodeState stateOf(Result.Capabilities machine) {
+        Pipeline through = pipeline.get();
+        boolean serves = through != null && through.runsOn(machine.node());
+        List<LayerRange> layers = Stream.concat(
+                        machine.loaded().stream().map(Result.LoadedShard::layers),
+                        through == null ? Stream.of() : through.rangesOf(machine.node()))
+                .distinct()
+                .sorted()
+                .toList();
+        String state = machine.role().equals(Role.NODE.text())
+                ? state(
+                        machine.node(),
+                        serves ? "serving" : helps(machine.node()) ? "helping" : layers.isEmpty() ? "idle" : "standby")
+                : "ready";
+        return new Local.NodeState(
+                machine.node(),
+                machine.pid(),
+                machine.role(),
+                layers,
+                through != null && serves ? through.epoch() : null,
+                state,
+                machine.kernels(),
+                machine.contact().endpoints().getFirst().host(),
+                machine.cores(),
+                machine.name(),
+                through == null ? List.of() : through.rangesOf(machine.node()).toList(),
+                machine.links());
+    }
+}

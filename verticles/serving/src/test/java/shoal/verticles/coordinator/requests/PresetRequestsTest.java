@@ -1,0 +1,38 @@
+package shoal.verticles.coordinator.requests;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingValues;
+import shoal.verticles.bus.Local;
+
+final class PresetRequestsTest {
+    private static final ModelPreset PRESET =
+            new ModelPreset(List.of(), "Serve.", List.of(), Map.of("num_predict", 9.0), List.of("User:"), "");
+
+    private static Local.StartGeneration request(int maxTokens, String stop) {
+        return new Local.StartGeneration(
+                "id",
+                new Local.Prompt.Text("Once"),
+                maxTokens,
+                Sampling.GREEDY,
+                SamplingValues.NONE,
+                stop.isEmpty() ? List.of() : List.of(stop),
+                Local.EndTokens.OWN,
+                null,
+                false,
+                false,
+                new Local.Client("id", "", null, false, false, null),
+                null);
+    }
+
+    @Test
+    void aRequestsOwnLimitAndStopTextsReplaceThePresets() {
+        assertEquals(request(9, "User:"), Requests.withPreset(request(0, ""), PRESET));
+        assertEquals(request(20, "."), Requests.withPreset(request(20, "."), PRESET));
+    }
+}
