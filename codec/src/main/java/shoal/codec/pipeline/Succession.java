@@ -40,6 +40,13 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         /** Another coordinator is the model's primary, and accepts followers. */
         record Works(NodeId other, int term) implements Input {}
 
+        /**
+         * Another coordinator that takes leases is a primary beside this one.
+         *
+         * @param hasPipeline whether this one has
+         */
+        record Rival(NodeId other, boolean hasPipeline) implements Input {}
+
         /** Another coordinator stands by for the model. */
         record StandsBy(NodeId other) implements Input {}
 
@@ -140,10 +147,15 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     private final List<Effect> effects = new ArrayList<>();
     private final Map<NodeId, Long> standingBy = new HashMap<>();
     private final Map<NodeId, Witness> witnesses = new LinkedHashMap<>();
+
+    /** How often in a row each other coordinator was found to be a primary too. */
+    private final Map<NodeId, Integer> rivalries = new HashMap<>();
+
     private State state = State.NEW;
     private int term;
     private int seniority;
     private @Nullable NodeId leader;
+    private @Nullable NodeId lastLeader;
     private @Nullable NodeId dead;
     private long deadUntil;
     private long patientUntil = NEVER;
@@ -235,7 +247,9 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
                 }
             }
             case Input.Works(NodeId other, int theirs) -> works(other, Math.min(theirs, MAX_TERM));
+            case Input.Rival(NodeId other, boolean hasPipeline) -> rival(other, hasPipeline);
             case Input.StandsBy(NodeId other) -> {
+                rivalries.remove(other);
                 standingBy.put(other, nowNanos);
                 if (other.equals(leader)) {
                     look(PATIENCE); // It works no more.
@@ -248,7 +262,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
             }
             case Input.Lost(NodeId other) -> lost(other);
             case Input.Ended(NodeId other) -> {
-                if (other.equals(leader)) {
+                if (other.equals(lastLeader) && state != State.WORKING) {
                     dead = other;
                     deadUntil = nowNanos + LEASE.toNanos() + MOST_TURNS * TURN_NANOS;
                     drowsyUntil = nowNanos;
@@ -319,8 +333,17 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         state = State.FOLLOWING;
         term = Math.max(term, theirs);
         leader = other;
+        lastLeader = other;
         nextLook = lastNanos + LATER_LOOK_NANOS;
         effects.add(new Effect.Follow(other));
+    }
+
+    /** The nodes decide within seconds, unless the two count different nodes, as when one of them has banned a node. */
+    private void rival(NodeId other, boolean hasPipeline) {
+        int times = rivalries.merge(other, 1, Integer::sum);
+        if (state == State.WORKING && (hasPipeline ? times >= 3 && other.compareTo(self) < 0 : times >= 2)) {
+            rest();
+        }
     }
 
     private void outranked(int theirs) {
@@ -348,6 +371,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     private void lost(NodeId other) {
         standingBy.remove(other);
+        rivalries.remove(other);
         witnesses.remove(other);
         if (other.equals(leader)) {
             look(Duration.ofNanos(Math.max(0, drowsyUntil - lastNanos)));
@@ -430,6 +454,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         state = next;
         leader = null;
         takeOverAt = NEVER;
+        rivalries.clear();
         witnesses.replaceAll((_, witness) -> new Witness(false, witness.lease()));
     }
 }

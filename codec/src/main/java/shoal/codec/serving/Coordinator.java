@@ -338,6 +338,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             // Between leaders that take leases, the nodes decide.
             if (!heard.takesLeases() || !succession.isBacked()) {
                 elect(new Succession.Input.Works(from, term));
+            } else {
+                elect(new Succession.Input.Rival(from, ready() != null));
             }
             if (!from.equals(followed)) {
                 effects.add(new CoordinatorEffect.Unfollow(from));

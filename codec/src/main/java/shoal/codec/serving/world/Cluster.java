@@ -136,6 +136,7 @@ public final class Cluster {
         simulation.runFor(Duration.ofMillis(lastMillis));
         await(() -> leader() != null && allOver(), "the swarm does not serve again");
         for (SimAnswer answer : answers) {
+            answer.fetchFrom(Objects.requireNonNull(leader()).coordinator().state);
             Violation.unless(
                     answer.door == victim || answer.longestPauseNanos <= allowedPauseNanos,
                     answer + " pauses for " + answer.longestPauseNanos / 1_000_000 + " ms, with a spare at hand");

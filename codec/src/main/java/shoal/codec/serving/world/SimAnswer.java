@@ -12,14 +12,17 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.pipeline.Journal;
 import shoal.codec.serving.AnswerOwner;
 import shoal.codec.serving.AnswerOwner.Effect;
 import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.RequestFeature;
 import shoal.codec.serving.world.SimStreams.End;
+import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -127,6 +130,19 @@ final class SimAnswer {
     /** An answer whose own machine has died is over too. */
     boolean isOver() {
         return over || process.isDead();
+    }
+
+    /** A client whose machine has died may fetch its answer from the leader's journal, which must not contradict what it has. */
+    void fetchFrom(Coordinator leader) {
+        if (!over && leader.resumable(name) instanceof Journal.Answer kept) {
+            Progress progress = leader.progressOf(kept, (_, _) -> true);
+            List<Integer> told = progress.tokens().stream().map(ChosenToken::id).toList();
+            int common = Math.min(told.size(), received.size());
+            Violation.unless(
+                    told.subList(0, common).equals(received.subList(0, common)),
+                    "the journal has other tokens of " + name + " than its client");
+            door.tell("is dead, and its client finds " + told.size() + " tokens of " + name + " in the journal");
+        }
     }
 
     @Override

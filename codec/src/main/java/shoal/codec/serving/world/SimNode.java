@@ -137,6 +137,7 @@ final class SimNode {
                 before == null || fresh ? new StageModel(task.layers(), task.next() == null, LOG_BYTES) : before.model;
         var stage = new Running(model, task, coordinator);
         stages.put(place, stage);
+        model.isRepeatable = cluster.scenario.isExact() && !cluster.hasLiar();
         model.join(task.epoch());
         if (task.next() instanceof Contact next) {
             stage.next = cluster.streams

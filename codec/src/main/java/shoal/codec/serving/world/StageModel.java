@@ -41,6 +41,9 @@ public final class StageModel {
     /** As in {@link HashModel#append}. */
     int error;
 
+    /** Whether computing a position again gives the same bits. */
+    boolean isRepeatable = true;
+
     public boolean alive = true;
     public boolean knowsScoring = true;
     public int batches;
@@ -247,7 +250,9 @@ public final class StageModel {
             }
         }
         ledger.computed(head);
-        head.slices().forEach(this::checkFinals);
+        if (isRepeatable) {
+            head.slices().forEach(this::checkFinals);
+        }
         var times = new ArrayList<>(before);
         times.add(micros);
         if (head.stage() < head.lastStage()) {
