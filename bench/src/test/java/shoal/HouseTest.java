@@ -435,10 +435,10 @@ class HouseTest {
         may("bridge.vision", "codec.base", "codec.gguf");
         may("bridge.generate", "bridge.vision");
         may("verticles.hub", "bridge.vision");
-        may("verticles.picture", "bridge.vision", "verticles.web", "codec.base");
+        may("verticles.image", "bridge.vision", "verticles.web", "codec.base");
         may("verticles.projector", "bridge.model", "bridge.vision");
-        may("verticles.coordinator", "bridge.kernel", "bridge.vision", "verticles.picture");
-        may("verticles.cli", "bridge.vision", "verticles.picture");
+        may("verticles.coordinator", "bridge.kernel", "bridge.vision", "verticles.image");
+        may("verticles.cli", "bridge.vision", "verticles.image");
         may("verticles.fileserver", "codec.metainfo");
         may("verticles.push", "codec.metainfo", "codec.swarm");
         may(
@@ -701,7 +701,7 @@ class HouseTest {
                 alone("OpenTelemetry", under("io.opentelemetry"), "verticles.trace"),
                 alone("Micrometer", under("io.micrometer"), "verticles.api"),
                 alone("picocli", under("picocli"), "verticles.cli", "bench"),
-                alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.picture"),
+                alone("image decoding", under("javax.imageio").or(under("java.awt")), "verticles.image"),
                 alone("webrtc-java", under("dev.onvoid"), "verticles.torrent.webrtc"),
                 alone("jmDNS", under("javax.jmdns"), "verticles.lan"),
                 alone("the QR encoder", under("io.nayuki"), "verticles.cli.common"),

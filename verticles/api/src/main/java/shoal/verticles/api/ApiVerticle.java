@@ -34,11 +34,11 @@ import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.api.page.PeerRoute;
 import shoal.verticles.api.page.SwarmFeed;
-import shoal.verticles.api.routing.DoorServer;
-import shoal.verticles.api.routing.Doors;
 import shoal.verticles.api.routing.Gateway;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.OwnCoordinator;
+import shoal.verticles.api.routing.ProxyClient;
+import shoal.verticles.api.routing.ProxyServer;
 import shoal.verticles.api.routing.WakeFirst;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -100,7 +100,7 @@ public final class ApiVerticle extends VerticleBase {
     public Future<?> start() {
         var metrics = new ApiMetrics();
         var own = new OwnCoordinator(bus, metrics);
-        var inner = new DoorServer(vertx, endpoint, profile, key, () -> port, own, metrics);
+        var inner = new ProxyServer(vertx, endpoint, profile, key, () -> port, own, metrics);
         return vertx.createHttpServer(
                         new HttpServerOptions().setHost(settings.host()).setPort(settings.port()))
                 .requestHandler(routes(inner, own, metrics))
@@ -128,11 +128,11 @@ public final class ApiVerticle extends VerticleBase {
         return mounted;
     }
 
-    private Router routes(DoorServer inner, OwnCoordinator own, ApiMetrics metrics) {
+    private Router routes(ProxyServer inner, OwnCoordinator own, ApiMetrics metrics) {
         var bodies = new JsonBodies(vertx);
         var access = new Access(settings, key);
-        var doors = new Doors(vertx, endpoint, bus, profile, !isGateway);
-        var models = new ModelRouter(bus, bodies, metrics, doors, inner, own, membership);
+        var proxy = new ProxyClient(vertx, endpoint, bus, profile, !isGateway);
+        var models = new ModelRouter(bus, bodies, metrics, proxy, inner, own, membership);
         var generator = new Generator(vertx, bus, bodies, models, metrics, keepAlive);
         var status = new StatusRoutes(bus, bodies, models, metrics, profile);
 
@@ -154,9 +154,9 @@ public final class ApiVerticle extends VerticleBase {
         new OllamaRoutes(models, generator, bodies).mount(router);
         new LlamaCppRoutes(models, generator, profile.coordinator().sequences()).mount(router);
         new EmbeddingRoutes(models, bodies, metrics).mount(router);
-        new GatekeeperRoutes(bus, models).mount(router);
+        new ExpertPredictorRoutes(bus, models).mount(router);
         if (isGateway) {
-            new Gateway(bus, doors).start();
+            new Gateway(bus, proxy).start();
             status.forward(router);
         }
         status.mount(router);

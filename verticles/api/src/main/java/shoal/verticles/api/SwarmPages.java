@@ -96,7 +96,7 @@ final class SwarmPages {
         audits.excluded().forEach(node -> excluded.add(node.toHex()));
     }
 
-    static ObjectNode plan(Local.PlanTold plan) {
+    static ObjectNode plan(Local.PlanReply plan) {
         return JSON.valueToTree(plan.report());
     }
 

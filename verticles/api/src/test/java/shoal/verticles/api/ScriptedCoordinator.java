@@ -88,7 +88,7 @@ final class ScriptedCoordinator implements AutoCloseable {
 
     private Future<Local.Admission> generate(Local.StartGeneration start) {
         asked.add(start);
-        var chance = new Local.TokenChance(5, "é".getBytes(StandardCharsets.UTF_8), -1);
+        var chance = new Local.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
         for (ReplyEvent event : reply) {
             bus.tell(
                     Addresses.generation(start.id()),

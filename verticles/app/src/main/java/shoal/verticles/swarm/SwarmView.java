@@ -14,7 +14,7 @@ import shoal.codec.member.Roster;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.api.routing.Doors;
+import shoal.verticles.api.routing.ProxyClient;
 import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
@@ -29,7 +29,7 @@ public final class SwarmView {
 
     private final Peers peers;
     private final SwarmBook book;
-    private final Doors doors;
+    private final ProxyClient proxy;
     private final Context loop;
     private final @Nullable String page;
 
@@ -37,7 +37,7 @@ public final class SwarmView {
         this.book = book;
         this.page = page;
         peers = node.peers();
-        doors = new Doors(peers.vertx(), peers, node.bus(), node.profile(), false);
+        proxy = new ProxyClient(peers.vertx(), peers, node.bus(), node.profile(), false);
         loop = peers.vertx().getOrCreateContext();
     }
 
@@ -84,7 +84,7 @@ public final class SwarmView {
     public Future<List<JsonNode>> models() {
 
         return book.right().includes(Right.ASK)
-                ? onLoop(() -> doors.askEachModel("/v1/shoal/nodes"))
+                ? onLoop(() -> proxy.askEachModel("/v1/shoal/nodes"))
                 : Future.succeededFuture(List.of());
     }
 

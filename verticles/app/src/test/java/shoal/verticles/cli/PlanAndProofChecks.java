@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.cli.swarm.CoordinatorDoor;
+import shoal.verticles.cli.swarm.CoordinatorHttp;
 import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
 import tools.jackson.databind.JsonNode;
@@ -126,7 +126,7 @@ final class PlanAndProofChecks {
     }
 
     private JsonNode proof() throws IOException, InterruptedException {
-        var door = new CoordinatorDoor();
+        var door = new CoordinatorHttp();
         var spec = CommandSpec.create().addMixin("door", CommandSpec.forAnnotatedObject(door));
         new CommandLine(spec).parseArgs("--at", base);
         return door.post(

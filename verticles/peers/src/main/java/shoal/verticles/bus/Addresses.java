@@ -112,7 +112,7 @@ public final class Addresses {
     public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
 
     /** The inference stage answers. */
-    public static final Ask<Local.AskWitness, AuditMessage> WITNESS = new Ask<>("local.witness");
+    public static final Ask<Local.AskTranscripts, AuditMessage> WITNESS = new Ask<>("local.witness");
 
     /** The audit verticle answers with this machine's own claim. */
     public static final Ask<AuditMessage.Recompute, SignedClaim> RECOMPUTE = new Ask<>("local.recompute");
@@ -127,7 +127,7 @@ public final class Addresses {
     public static final Ask<Local.AskLoaded, Local.Loaded> LOADED = new Ask<>("local.loaded");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskPlan, Local.PlanTold> PLAN = new Ask<>("local.plan");
+    public static final Ask<Local.AskPlan, Local.PlanReply> PLAN = new Ask<>("local.plan");
 
     /** The coordinator answers. */
     public static final Ask<Local.AskProof, Local.Proof> PROOF = new Ask<>("local.proof");
@@ -146,11 +146,12 @@ public final class Addresses {
     public static final Ask<Local.Tokenize, Local.Tokenized> TOKENIZE = new Ask<>("local.tokenize");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AnnouncePrompt, Local.GatekeeperTold> ANNOUNCE_PROMPT =
+    public static final Ask<Local.AnnouncePrompt, Local.ExpertPredictorReport> ANNOUNCE_PROMPT =
             new Ask<>("local.announce-prompt");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskGatekeeper, Local.GatekeeperTold> GATEKEEPER = new Ask<>("local.gatekeeper");
+    public static final Ask<Local.AskExpertPredictor, Local.ExpertPredictorReport> GATEKEEPER =
+            new Ask<>("local.gatekeeper");
 
     /** The coordinator answers. */
     public static final Ask<Local.AskJournal, Local.InJournal> JOURNAL = new Ask<>("local.journal");

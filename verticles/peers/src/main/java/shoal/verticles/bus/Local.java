@@ -570,7 +570,7 @@ public sealed interface Local {
             List<String> capabilities) {}
 
     /** A token, its bytes, and how likely the model held it. */
-    record TokenChance(int token, byte[] bytes, float logProbability) {}
+    record Logprob(int token, byte[] bytes, float logProbability) {}
 
     /** Which node runs which layers, and with which kernels. */
     record StageRun(NodeId node, LayerRange layers, String kernels) {}
@@ -631,7 +631,7 @@ public sealed interface Local {
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
         /** Comes once before the first piece, if asked for. @param chances as a piece's, for each prompt token but the first */
-        record PromptScored(List<List<TokenChance>> chances) implements GenerationNews {}
+        record PromptScored(List<List<Logprob>> chances) implements GenerationNews {}
 
         /**
          * One token.
@@ -639,7 +639,7 @@ public sealed interface Local {
          * @param events what can be shown now
          * @param chances the token itself and after it the likeliest ones, if log probabilities were asked for, else none
          */
-        record Piece(List<ReplyEvent> events, List<TokenChance> chances, ChosenToken token, Provenance provenance)
+        record Piece(List<ReplyEvent> events, List<Logprob> chances, ChosenToken token, Provenance provenance)
                 implements GenerationNews {}
 
         /**
@@ -808,7 +808,7 @@ public sealed interface Local {
     }
 
     /** A coordinator's question for a stage's transcripts. */
-    record AskWitness(NodeId from, AuditMessage question) implements Local {}
+    record AskTranscripts(NodeId from, AuditMessage question) implements Local {}
 
     /** All verdicts of another coordinator that stand. */
     record VerdictsHeard(NodeId judge, List<Verdict> verdicts) implements Local {}
@@ -912,16 +912,16 @@ public sealed interface Local {
     record AnnouncePrompt(String text) implements Local {}
 
     /** @param trainClusters null to look only; 0 to train as many clusters as the requests allow */
-    record AskGatekeeper(@Nullable Integer trainClusters) implements Local {}
+    record AskExpertPredictor(@Nullable Integer trainClusters) implements Local {}
 
     /** With keys as in JSON. */
-    record GatekeeperTold(Map<String, Object> report) implements Local {}
+    record ExpertPredictorReport(Map<String, Object> report) implements Local {}
 
     /** How would layers be placed now, and what is each node worth? @param sequences as the profile's, null for that */
     record AskPlan(@Nullable Integer sequences) implements Local {}
 
     /** The plan, as {@code shoal.codec.pipeline.PlanReport} tells it. */
-    record PlanTold(Map<String, Object> report) implements Local {}
+    record PlanReply(Map<String, Object> report) implements Local {}
 
     /** Generate some tokens, and have every stage say what went in and out. */
     record AskProof(String prompt, int tokens) implements Local {}

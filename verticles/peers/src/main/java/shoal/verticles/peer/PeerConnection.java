@@ -54,7 +54,7 @@ public interface PeerConnection {
     Endpoint remote();
 
     /** How packets get to the peer at present. It may change while the connection lasts. */
-    Way way();
+    NetworkPath way();
 
     /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
     @Nullable String machineHost();

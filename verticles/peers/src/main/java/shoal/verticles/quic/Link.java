@@ -16,8 +16,8 @@ import shoal.codec.relay.PathChoice;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.Traffic;
-import shoal.verticles.peer.Way;
 
 /**
  * Carries one QUIC connection on a route that may change. Until the hello is done it keeps its first route; then a {@link PathChoice}
@@ -71,7 +71,7 @@ final class Link implements Underlay.Carrier {
     private boolean closed;
     private long heardNanos;
     private long sentNanos;
-    private volatile Way way = new Way(null, false, "");
+    private volatile NetworkPath way = new NetworkPath(null, false, "");
     private volatile Endpoint remote;
     private volatile @Nullable String machineHost;
     private volatile long directBytes;
@@ -351,19 +351,19 @@ final class Link implements Underlay.Carrier {
                 ? Ip.endpoint(address).host()
                 : null;
         if (address != null) {
-            way = new Way(
+            way = new NetworkPath(
                     null,
                     false,
                     machineHost != null
                             ? "its own address can be reached from here"
                             : "a path through the routers is open");
         } else if (through instanceof RelayServer own) {
-            way = new Way(null, own.reachesOverTcp(peerMark), "this process is its relay");
+            way = new NetworkPath(null, own.reachesOverTcp(peerMark), "this process is its relay");
         } else if (through != null) {
             boolean tcp = through.route().tcp();
             way = peer != null && through.id().equals(peer.id())
-                    ? new Way(null, tcp, tcp ? "UDP does not get through to it" : "it is this machine's relay")
-                    : new Way(through.name(), tcp, tcp ? "UDP does not get out of this network" : whyRelayed());
+                    ? new NetworkPath(null, tcp, tcp ? "UDP does not get through to it" : "it is this machine's relay")
+                    : new NetworkPath(through.name(), tcp, tcp ? "UDP does not get out of this network" : whyRelayed());
         }
     }
 
@@ -381,7 +381,7 @@ final class Link implements Underlay.Carrier {
         return direct;
     }
 
-    Way way() {
+    NetworkPath way() {
         return way;
     }
 

@@ -81,8 +81,8 @@ public final class QuicEndpoint implements Peers {
     public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
 
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
-    private static final Patience PATIENCE =
-            new Patience(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
+    private static final Timeouts PATIENCE =
+            new Timeouts(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
 
     private static final long CONNECTION_WINDOW_BYTES = 64L << 20;
     private static final long STREAM_WINDOW_BYTES = 32L << 20;
@@ -99,7 +99,7 @@ public final class QuicEndpoint implements Peers {
     private final VertxInternal vertx;
     private final Identity identity;
     private final Settings settings;
-    private final Patience patience;
+    private final Timeouts patience;
     private final int maxTaken;
     private final ContextInternal loop;
     private final Map<StreamKind, Acceptor> acceptors = new ConcurrentHashMap<>();
@@ -131,7 +131,7 @@ public final class QuicEndpoint implements Peers {
      * @param unused a connection on which no stream is open is of use for so long
      * @param guest a peer without rights may stay for so long after its hello
      */
-    record Patience(Duration idle, Duration ping, Duration unused, Duration guest) {}
+    record Timeouts(Duration idle, Duration ping, Duration unused, Duration guest) {}
 
     private record Acceptor(Context owner, Consumer<FrameStream> handler) {}
 
@@ -179,7 +179,7 @@ public final class QuicEndpoint implements Peers {
         }
     }
 
-    private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Patience patience, int maxTaken) {
+    private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Timeouts patience, int maxTaken) {
         this.vertx = (VertxInternal) vertx;
         this.identity = identity;
         this.settings = settings;
@@ -201,7 +201,7 @@ public final class QuicEndpoint implements Peers {
 
     /** @param maxTaken connections that others may have made at once */
     static Future<QuicEndpoint> open(
-            Vertx vertx, Identity identity, Settings settings, Patience patience, int maxTaken) {
+            Vertx vertx, Identity identity, Settings settings, Timeouts patience, int maxTaken) {
         String unavailable = NativeQuic.whyUnavailable();
         if (unavailable != null) {
             return Future.failedFuture(new IllegalStateException(

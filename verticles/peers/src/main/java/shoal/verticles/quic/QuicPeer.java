@@ -28,10 +28,10 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.Traffic;
-import shoal.verticles.peer.Way;
 
 /** A QUIC connection whose hello is done. */
 final class QuicPeer implements PeerConnection {
@@ -148,10 +148,11 @@ final class QuicPeer implements PeerConnection {
     }
 
     @Override
-    public Way way() {
+    public NetworkPath way() {
         return link != null
                 ? link.way()
-                : new Way(null, tunnelled, tunnelled ? "UDP does not get through" : "its address can be reached");
+                : new NetworkPath(
+                        null, tunnelled, tunnelled ? "UDP does not get through" : "its address can be reached");
     }
 
     @Override
@@ -288,7 +289,7 @@ final class QuicPeer implements PeerConnection {
 
     @Override
     public String toString() {
-        Way way = way();
+        NetworkPath way = way();
         InetSocketAddress at = Ip.literal(remote());
         boolean hidden = at != null && Ip.isAlias(at);
         return role().text() + " " + id.toShortHex() + (hidden ? " (" + way + ")" : " at " + remote());

@@ -235,7 +235,7 @@ class QuicEndpointTest {
     /** Pings go as long as a stream is open, though nobody says a word on it; when nothing answers them, the peer is lost. */
     @Test
     void aSilentPeerIsKeptAndADeadOneIsNoticed() throws Exception {
-        var patience = new QuicEndpoint.Patience(
+        var patience = new QuicEndpoint.Timeouts(
                 Duration.ofMillis(1500), Duration.ofMillis(150), Duration.ofMillis(1), Duration.ofSeconds(30));
         QuicEndpoint server = open(patience);
         server.onStream(StreamKind.STAGE, stream -> stream.onFrame(_ -> {}));
@@ -277,7 +277,7 @@ class QuicEndpointTest {
 
     @Test
     void onePeerCannotHaveMoreConnectionsThanAllTogether() {
-        var patience = new QuicEndpoint.Patience(
+        var patience = new QuicEndpoint.Timeouts(
                 Duration.ofSeconds(60), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
         QuicEndpoint server = open(Identity.create(), patience, 2);
         Identity same = Identity.create();
@@ -295,11 +295,11 @@ class QuicEndpointTest {
         return endpoint;
     }
 
-    private QuicEndpoint open(QuicEndpoint.Patience patience) {
+    private QuicEndpoint open(QuicEndpoint.Timeouts patience) {
         return open(Identity.create(), patience, 8);
     }
 
-    private QuicEndpoint open(Identity identity, QuicEndpoint.Patience patience, int maxTaken) {
+    private QuicEndpoint open(Identity identity, QuicEndpoint.Timeouts patience, int maxTaken) {
         QuicEndpoint endpoint = await(QuicEndpoint.open(
                 vertx,
                 identity,

@@ -76,7 +76,7 @@ final class StrangersTest {
                         SECRET,
                         "test",
                         QuicEndpoint.PROTOCOL),
-                new QuicEndpoint.Patience(LONG, Duration.ofMillis(100), LONG, guestsStay),
+                new QuicEndpoint.Timeouts(LONG, Duration.ofMillis(100), LONG, guestsStay),
                 8));
         owners.add(owner);
         owner.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));

@@ -24,9 +24,9 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
-import shoal.verticles.coordinator.experts.Gatekeeping;
+import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.groups.GroupStates;
-import shoal.verticles.coordinator.images.Pictures;
+import shoal.verticles.coordinator.images.Images;
 import shoal.verticles.coordinator.images.ProjectorFinder;
 import shoal.verticles.coordinator.model.DraftModel;
 import shoal.verticles.coordinator.model.Model;
@@ -37,7 +37,7 @@ import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.coordinator.requests.RawRequests;
 import shoal.verticles.coordinator.requests.Requests;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
-import shoal.verticles.coordinator.status.Proving;
+import shoal.verticles.coordinator.status.PipelineProof;
 import shoal.verticles.coordinator.status.Reports;
 import shoal.verticles.coordinator.status.SwarmStatus;
 import shoal.verticles.peer.Peers;
@@ -62,7 +62,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private CoordinatorDriver driver;
     private ModelFinder finder;
     private ProjectorFinder projectors;
-    private UpkeepDriver upkeep;
+    private ReconcilerDriver upkeep;
     private EngineDriver engine;
     private JournalStreams journal;
     private @Nullable Future<Model> search;
@@ -97,18 +97,18 @@ public final class CoordinatorVerticle extends VerticleBase {
         driver = new CoordinatorDriver(vertx);
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, rosterBytes);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile);
-        upkeep = new UpkeepDriver(endpoint, bus, profile, commands, finder, driver);
+        upkeep = new ReconcilerDriver(endpoint, bus, profile, commands, finder, driver);
         journal = new JournalStreams(endpoint, bus, profile, preset, driver);
         var stages = new StageStreams(endpoint, commands, driver);
-        var gatekeeping = new Gatekeeping(vertx, profile, driver, stages);
+        var prediction = new ExpertPrediction(vertx, profile, driver, stages);
         Audits audits = upkeep.audits();
-        engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), gatekeeping, tracer);
+        engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, tracer);
 
-        var pictures = new Pictures(vertx, endpoint, profile, projectors, driver::ready);
+        var pictures = new Images(vertx, endpoint, profile, projectors, driver::ready);
         bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         new Requests(vertx, profile, bus, driver, engine, audits, pictures, preset, () -> waitingReason).start();
         new RawRequests(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
-        gatekeeping.answer(bus);
+        prediction.answer(bus);
         var status = new SwarmStatus(
                 bus,
                 commands,
@@ -118,11 +118,11 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.watch(),
                 driver::ready,
                 this::groups);
-        new Reports(profile, driver, status, audits, gatekeeping.paging(), projectors, this::groups).answer(bus);
+        new Reports(profile, driver, status, audits, prediction.paging(), projectors, this::groups).answer(bus);
         bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(
                 Addresses.PROOF,
-                wish -> new Proving(engine, upkeep.groups(), commands, profile)
+                wish -> new PipelineProof(engine, upkeep.groups(), commands, profile)
                         .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
         upkeep.start();
         findModel();

@@ -27,14 +27,14 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Coordinators;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.nodes.Watch;
+import shoal.verticles.coordinator.nodes.Heartbeats;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /** Finds the model's other coordinators, carries the journal between the leader and its standbys, and watches the leader. One event loop. */
-final class JournalStreams implements Watch.Listener {
+final class JournalStreams implements Heartbeats.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStreams.class);
 
     private final Peers endpoint;
@@ -42,7 +42,7 @@ final class JournalStreams implements Watch.Listener {
     private final Profile profile;
     private final ModelPreset preset;
     private final CoordinatorDriver driver;
-    private final Watch watch;
+    private final Heartbeats watch;
 
     /** The streams by which this coordinator has asked others for their journals. */
     private final Map<NodeId, FrameStream> asked = new HashMap<>();
@@ -63,7 +63,7 @@ final class JournalStreams implements Watch.Listener {
         this.profile = profile;
         this.preset = preset;
         this.driver = driver;
-        watch = new Watch(endpoint.vertx(), endpoint, () -> Epoch.FIRST, Liveness.Bounds.PATIENT, this);
+        watch = new Heartbeats(endpoint.vertx(), endpoint, () -> Epoch.FIRST, Liveness.Bounds.PATIENT, this);
         endpoint.onStream(StreamKind.JOURNAL, stream -> stream.onFrame(frame -> serve(stream, frame)));
     }
 

@@ -64,7 +64,7 @@ public final class HolderSource implements ExpertSource {
     private final HolderClient client;
     private final HolderTable table;
     private final PagingMap map;
-    private final MarginShelf margins;
+    private final MarginCache margins;
     private final Set<NodeId> checked = ConcurrentHashMap.newKeySet();
     private volatile @Nullable HeldStage stage;
     private final long openedNanos = System.nanoTime();
@@ -89,7 +89,7 @@ public final class HolderSource implements ExpertSource {
                 new HolderClient(network.context(), file, whole, network.store().hasher(), node.order());
         table = client.table();
         map = new PagingMap(own);
-        margins = new MarginShelf(Runtime.getRuntime().maxMemory() / 16);
+        margins = new MarginCache(Runtime.getRuntime().maxMemory() / 16);
     }
 
     void feed(HeldStage held, ExpertCache cache) {

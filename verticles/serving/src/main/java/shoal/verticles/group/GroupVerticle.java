@@ -79,7 +79,8 @@ public final class GroupVerticle extends VerticleBase {
         orders.remove(peer.id());
         follow();
         memberships.forEach((group, membership) -> {
-            if (membership instanceof Helping helping && group.leader().equals(peer.id())) {
+            if (membership instanceof TensorParallelWorker helping
+                    && group.leader().equals(peer.id())) {
                 helping.leave();
             }
         });
@@ -89,7 +90,7 @@ public final class GroupVerticle extends VerticleBase {
     private void damaged(Local.FileDamaged news) {
         memberships.entrySet().removeIf(each -> {
             boolean over = news.wasInUse()
-                    && each.getValue() instanceof Helping
+                    && each.getValue() instanceof TensorParallelWorker
                     && each.getKey().file().equals(news.usedAs());
             if (over) {
                 each.getValue().end();
@@ -185,17 +186,18 @@ public final class GroupVerticle extends VerticleBase {
     private Membership join(Assignment group) {
         int rank = group.rankOf(peers.nodeId());
         Membership joined = rank == 0
-                ? new Leading(around, group)
-                : new Helping(around, group, rank, (HostKernels) host.kernels().onProcessor());
+                ? new TensorParallelLeader(around, group)
+                : new TensorParallelWorker(
+                        around, group, rank, (HostKernels) host.kernels().onProcessor());
         joined.tend();
         return joined;
     }
 
     /** Only the leader that a coordinator has named may invite this node. */
-    private Helping helping(PeerConnection from, Hash256 file, LayerRange layers) {
+    private TensorParallelWorker helping(PeerConnection from, Hash256 file, LayerRange layers) {
         for (Map.Entry<Assignment, Membership> each : memberships.entrySet()) {
             Assignment group = each.getKey();
-            if (each.getValue() instanceof Helping helping
+            if (each.getValue() instanceof TensorParallelWorker helping
                     && group.leader().equals(from.id())
                     && group.file().equals(file)
                     && group.layers().equals(layers)) {

@@ -49,8 +49,8 @@ final class ExpertServer implements AutoCloseable {
     private final @Nullable NodeExperts node;
     private final boolean isLimited;
     private final ExecutorService computing;
-    private final Map<Hash256, ServedFile> files = new HashMap<>();
-    private final Map<FrameStream, ServedFile> following = new HashMap<>();
+    private final Map<Hash256, OfferedExperts> files = new HashMap<>();
+    private final Map<FrameStream, OfferedExperts> following = new HashMap<>();
 
     /** For each peer, so that one that does not read holds up no other. */
     private final Map<NodeId, Long> sendingBytes = new HashMap<>();
@@ -80,7 +80,7 @@ final class ExpertServer implements AutoCloseable {
     }
 
     private void follow(FrameStream stream, Frame.FollowExperts wish) {
-        ServedFile known = following.get(stream);
+        OfferedExperts known = following.get(stream);
         if (known != null && !known.root.equals(wish.piecesRoot())) {
             throw new MalformedException("a stream follows one file");
         }
@@ -88,11 +88,11 @@ final class ExpertServer implements AutoCloseable {
             stream.refuse(ErrorCode.BUSY, "a peer may follow " + MOST_FOLLOWS_A_PEER + " files");
             return;
         }
-        ServedFile file = files.computeIfAbsent(
+        OfferedExperts file = files.computeIfAbsent(
                 wish.piecesRoot(),
-                root -> new ServedFile(root, network.store(), node == null ? List::of : node::stages));
+                root -> new OfferedExperts(root, network.store(), node == null ? List::of : node::stages));
         following.put(stream, file);
-        file.followers.put(stream, new ServedFile.Follower(wish.pieceLength(), null));
+        file.followers.put(stream, new OfferedExperts.Follower(wish.pieceLength(), null));
         stream.onEnd(stream::reset);
         refresh(file);
     }
@@ -104,7 +104,7 @@ final class ExpertServer implements AutoCloseable {
     }
 
     private void unfollow(FrameStream stream) {
-        ServedFile file = following.remove(stream);
+        OfferedExperts file = following.remove(stream);
         if (file != null) {
             file.followers.remove(stream);
             if (file.followers.isEmpty()) {
@@ -122,7 +122,7 @@ final class ExpertServer implements AutoCloseable {
         files.values().forEach(this::refresh);
     }
 
-    private void refresh(ServedFile file) {
+    private void refresh(OfferedExperts file) {
         if (!file.refreshing) {
             file.refreshing = true;
             vertx.executeBlocking(
@@ -139,8 +139,8 @@ final class ExpertServer implements AutoCloseable {
         }
     }
 
-    private void tell(ServedFile file, FrameStream stream, ServedFile.Follower follower) {
-        ServedFile.Held held = file.held();
+    private void tell(OfferedExperts file, FrameStream stream, OfferedExperts.Follower follower) {
+        OfferedExperts.Held held = file.held();
         // Margins fit one piece length, and the same content can be cut differently.
         Frame.ExpertsHeld now = held == null || held.file().pieceLength() != follower.pieceLength()
                 ? new Frame.ExpertsHeld("", NOTHING, NOTHING)
@@ -149,12 +149,12 @@ final class ExpertServer implements AutoCloseable {
                         ByteBuffer.wrap(held.inMemory().toByteArray()),
                         ByteBuffer.wrap(held.onDisk().toByteArray()));
         if (!now.equals(follower.told()) && !stream.isFull()) {
-            file.followers.replace(stream, new ServedFile.Follower(follower.pieceLength(), now));
+            file.followers.replace(stream, new OfferedExperts.Follower(follower.pieceLength(), now));
             stream.send(now);
         }
     }
 
-    private static @Nullable ExpertId idIn(ServedFile.@Nullable Held held, int layer, int expert) {
+    private static @Nullable ExpertId idIn(OfferedExperts.@Nullable Held held, int layer, int expert) {
         return held != null
                         && held.registry().layers().contains(layer)
                         && expert < held.registry().expertsPerLayer()
@@ -163,8 +163,8 @@ final class ExpertServer implements AutoCloseable {
     }
 
     private void send(FrameStream stream, Frame.RequestExpert request) {
-        ServedFile file = files.get(request.piecesRoot());
-        ServedFile.Held held = file == null ? null : file.held();
+        OfferedExperts file = files.get(request.piecesRoot());
+        OfferedExperts.Held held = file == null ? null : file.held();
         ExpertId id = idIn(held, request.layer(), request.expert());
         if (file == null
                 || held == null
@@ -212,7 +212,7 @@ final class ExpertServer implements AutoCloseable {
         return "experts for " + peer.toHex();
     }
 
-    private static Future<Void> send(FrameStream stream, ServedFile.Packed packed) {
+    private static Future<Void> send(FrameStream stream, OfferedExperts.Packed packed) {
         ByteBuffer bytes = packed.bytes().bytes();
         var sent = new ArrayList<Future<Void>>();
         for (int at = 0; at < bytes.limit(); at += Frame.ExpertData.MAX_BYTES) {
@@ -223,7 +223,7 @@ final class ExpertServer implements AutoCloseable {
     }
 
     private void run(FrameStream stream, Frame.RunExpert run) {
-        ServedFile file = following.get(stream);
+        OfferedExperts file = following.get(stream);
         if (file == null || !network.isColleague(stream.peer())) {
             stream.refuse(
                     ErrorCode.NOT_ALLOWED,
@@ -246,7 +246,7 @@ final class ExpertServer implements AutoCloseable {
         });
     }
 
-    private static ByteBuffer compute(ServedFile file, ExpertId id, float[] rows) {
+    private static ByteBuffer compute(OfferedExperts file, ExpertId id, float[] rows) {
         try {
             for (HeldStage stage : file.stages()) {
                 float[] result = stage.runResident(id, rows);

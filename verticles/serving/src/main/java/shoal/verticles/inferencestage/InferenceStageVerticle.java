@@ -70,7 +70,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     private final Terms terms = new Terms();
     private final Receipts receipts = new Receipts();
-    private final CopyShelf shelf;
+    private final KvReplicaStore shelf;
     private StageSpans spans = new StageSpans(Tracer.OFF);
     private ComputeThread compute;
     private IdleSlices slices;
@@ -90,8 +90,8 @@ public final class InferenceStageVerticle extends VerticleBase {
     private record Member(
             Command.ExecuteTask task,
             PipelineStage stage,
-            CopySender copies,
-            Ways ways,
+            KvReplicaSender copies,
+            StageOutputs ways,
             @Nullable ExpertReports experts) {
         @Nullable FrameStream next() {
             return ways.next();
@@ -108,7 +108,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         this.bus = bus;
         this.profile = profile;
         this.host = host;
-        this.shelf = new CopyShelf(profile.compute().copyBytes());
+        this.shelf = new KvReplicaStore(profile.compute().copyBytes());
     }
 
     /** Call it before the verticle is deployed. */
@@ -143,7 +143,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
         var standBy = new StandBy(endpoint, host, compute);
         bus.answerLocally(Addresses.STAND_BY, standBy::ready);
-        var witnesses = new WitnessDesk(endpoint, profile, host, compute);
+        var witnesses = new TranscriptService(endpoint, profile, host, compute);
         bus.answerLocally(
                 Addresses.WITNESS,
                 wish -> witnesses.answer(
@@ -278,11 +278,12 @@ public final class InferenceStageVerticle extends VerticleBase {
             return Future.failedFuture(new CommandException(
                     "this node is part of " + MAX_MEMBERS + " pipelines already; ask again when one has ended"));
         }
-        return stageOf(task).compose(stage -> Ways.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
+        return stageOf(task)
+                .compose(stage -> StageOutputs.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
     }
 
     /** What the same stage held under an older epoch stays. */
-    private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, Ways ways) {
+    private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, StageOutputs ways) {
         Member known = members.get(key);
         if (known != null && known.task().epoch().compareTo(task.epoch()) > 0) {
             ways.end();
@@ -298,8 +299,8 @@ public final class InferenceStageVerticle extends VerticleBase {
             known.ways().end();
         }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
-        CopySender copies =
-                known != null ? known.copies() : new CopySender(vertx, endpoint, compute, runs, host.order());
+        KvReplicaSender copies =
+                known != null ? known.copies() : new KvReplicaSender(vertx, endpoint, compute, runs, host.order());
         members.put(
                 key,
                 new Member(

@@ -55,13 +55,13 @@ final class PipelineStage implements AutoCloseable {
     private final Supplier<Tokenizer> tokenizer;
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
-    private final CopyShelf shelf;
+    private final KvReplicaStore shelf;
     private final PageCopies copies = new PageCopies();
     private final SnapshotCopies snapshotCopies = new SnapshotCopies();
-    private final @Nullable StageGuessing guessing;
-    private final PendingPictureRows pictures = new PendingPictureRows();
+    private final @Nullable StageDrafting guessing;
+    private final PendingImageRows pictures = new PendingImageRows();
     private final WireRows rows;
-    private final StageWitness witness;
+    private final StageTranscripts witness;
     private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
@@ -97,12 +97,13 @@ final class PipelineStage implements AutoCloseable {
      * @param shelf with what it may have been sent of the stage that it takes over from
      * @param tokenNanos told how long a token took where that can be compared with others
      */
-    PipelineStage(Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, CopyShelf shelf, LongConsumer tokenNanos) {
+    PipelineStage(
+            Stage stage, Supplier<Tokenizer> tokenizer, long logBytes, KvReplicaStore shelf, LongConsumer tokenNanos) {
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
-        this.guessing = StageGuessing.of(stage);
-        this.witness = new StageWitness(stage);
+        this.guessing = StageDrafting.of(stage);
+        this.witness = new StageTranscripts(stage);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -127,11 +128,11 @@ final class PipelineStage implements AutoCloseable {
         return embedding;
     }
 
-    StageWitness witness() {
+    StageTranscripts witness() {
         return witness;
     }
 
-    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageWitness#begin} */
+    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageTranscripts#begin} */
     void transcribe(long inputBytes) {
         if (closed) {
             return;

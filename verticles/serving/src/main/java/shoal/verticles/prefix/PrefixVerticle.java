@@ -59,7 +59,7 @@ public final class PrefixVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
-    private final PrefixShelf shelf;
+    private final PrefixStore shelf;
     private final Map<Hash256, Path> loans = new HashMap<>();
     private WorkerExecutor readers;
     private WorkerExecutor writer;
@@ -73,9 +73,9 @@ public final class PrefixVerticle extends VerticleBase {
         this.profile = profile;
         this.store = store;
         String made = profile.prefix().madeDirectory();
-        shelf = new PrefixShelf(
-                made == null ? DefaultStore.ofProcess().root().resolve(PrefixShelf.MADE_DIRECTORY) : Home.path(made),
-                store.root().resolve(PrefixShelf.KEPT_DIRECTORY),
+        shelf = new PrefixStore(
+                made == null ? DefaultStore.ofProcess().root().resolve(PrefixStore.MADE_DIRECTORY) : Home.path(made),
+                store.root().resolve(PrefixStore.KEPT_DIRECTORY),
                 profile.prefix().quotaBytes(),
                 LOG::warn);
     }

@@ -17,13 +17,13 @@ import shoal.codec.prefix.StateKind;
 
 /** Gives a model in this process the longest beginning that a shelf has of each prompt. */
 public final class ShelvedPrompts implements PromptSource {
-    private final PrefixShelf shelf;
+    private final PrefixStore shelf;
     private final Stage stage;
     private final Supplier<StateKind> kind;
     private final Consumer<String> warn;
 
     /** @param kind is asked only when a file has a prompt's first page, since it may hash the model */
-    public ShelvedPrompts(PrefixShelf shelf, Stage stage, Supplier<StateKind> kind, Consumer<String> warn) {
+    public ShelvedPrompts(PrefixStore shelf, Stage stage, Supplier<StateKind> kind, Consumer<String> warn) {
         this.shelf = shelf;
         this.stage = stage;
         this.kind = kind;
@@ -33,7 +33,7 @@ public final class ShelvedPrompts implements PromptSource {
     @Override
     public @Nullable SequenceMemory beginning(int[] prompt, int held, BooleanSupplier goesOn) {
         try {
-            List<PrefixShelf.Entry> entries = shelf.entries();
+            List<PrefixStore.Entry> entries = shelf.entries();
             PageHashes pages = PageHashes.of(prompt, entries.isEmpty() ? 0 : prompt.length - 1);
             if (entries.stream().allMatch(entry -> entry.header().pages().common(pages) <= held)) {
                 return null;

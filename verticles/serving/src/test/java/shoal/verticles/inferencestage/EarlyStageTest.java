@@ -193,7 +193,7 @@ class EarlyStageTest {
                     throw new AssertionError("greedy needs no vocabulary");
                 },
                 1 << 20,
-                new CopyShelf(0),
+                new KvReplicaStore(0),
                 _ -> {});
     }
 

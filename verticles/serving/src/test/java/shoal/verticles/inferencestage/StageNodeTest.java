@@ -281,7 +281,7 @@ class StageNodeTest {
     private AuditMessage askWitness(AuditMessage question) {
         return await(first.bus.ask(
                 Addresses.WITNESS,
-                new Local.AskWitness(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
+                new Local.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 
     private Frame.KeyValues pages(Stage stage, long session) {

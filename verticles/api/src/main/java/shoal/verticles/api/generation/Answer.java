@@ -32,7 +32,7 @@ public interface Answer {
     default void begin() {}
 
     /** Comes before the steps of a token, if the client wants log probabilities. @param chances as for {@link #token} */
-    default void weighed(List<Local.TokenChance> chances) {}
+    default void weighed(List<Local.Logprob> chances) {}
 
     default void opened(Choice choice, Block block) {}
 
@@ -41,7 +41,7 @@ public interface Answer {
     default void closed(Block block) {}
 
     /** All of one token has been reported. @param chances as in {@link Local.GenerationNews.Piece} */
-    default void token(Choice choice, List<Local.TokenChance> chances) {}
+    default void token(Choice choice, List<Local.Logprob> chances) {}
 
     /** Whether the generation may end now, since no more of its text will be shown. */
     default boolean hasEnough() {

@@ -104,7 +104,7 @@ public final class ChatBody {
         List<JsonNode> parts = Contents.read(content, path);
         if (!prefix.isEmpty()) {
             boolean isText = !parts.isEmpty() && parts.getFirst().has("text");
-            parts.addFirst(PictureParts.text(
+            parts.addFirst(ImageParts.text(
                     prefix + (isText ? parts.removeFirst().path("text").asString() : "")));
         }
         return message("tool", "").put("tool_call_id", callId).set("content", Contents.compact(parts));

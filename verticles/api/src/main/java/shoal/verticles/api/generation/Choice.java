@@ -16,7 +16,7 @@ public final class Choice {
     private final Local.GenerationAccepted accepted;
     private final List<Block> blocks = new ArrayList<>();
     private final List<Block> calls = new ArrayList<>();
-    private List<List<Local.TokenChance>> promptChances = List.of();
+    private List<List<Local.Logprob>> promptChances = List.of();
     private @Nullable Block open;
     private Local.GenerationNews.@Nullable Ended ended;
 
@@ -50,7 +50,7 @@ public final class Choice {
     }
 
     /** As in {@link Local.GenerationNews.PromptScored}. */
-    public List<List<Local.TokenChance>> promptChances() {
+    public List<List<Local.Logprob>> promptChances() {
         return promptChances;
     }
 

@@ -20,7 +20,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.POJONode;
 
-/** Takes any vendor's content apart into texts, {@link PictureParts}, and parts that no model here can read. */
+/** Takes any vendor's content apart into texts, {@link ImageParts}, and parts that no model here can read. */
 public final class Contents {
     /**
      * Travels among the parts until it is known whether its message is the newest.
@@ -90,7 +90,7 @@ public final class Contents {
 
     private static void add(JsonNode value, String path, List<JsonNode> parts) {
         if (value.isString()) {
-            parts.add(PictureParts.text(value.asString()));
+            parts.add(ImageParts.text(value.asString()));
         } else if (value.isArray()) {
             for (JsonNode each : value) {
                 add(each.isString() || each.isPojo() || each.isObject() ? each : Replies.object(), path, parts);
@@ -103,7 +103,7 @@ public final class Contents {
     }
 
     private static List<JsonNode> block(JsonNode block, String path) {
-        JsonNode picture = PictureParts.read(block);
+        JsonNode picture = ImageParts.read(block);
         if (picture != null) {
             return List.of(picture);
         }
@@ -120,7 +120,7 @@ public final class Contents {
                     path, kind(block.path("type")), Bounds.abridge(label.replace("\n", ", "), MAX_LABEL))));
         }
         if (!label.isEmpty()) {
-            parts.addFirst(PictureParts.text(label));
+            parts.addFirst(ImageParts.text(label));
         }
         return parts;
     }
@@ -141,7 +141,7 @@ public final class Contents {
             Stream.of(source.path("data"), block.path("file_data"), block.path("blob"))
                     .filter(JsonNode::isString)
                     .flatMap(data -> Stream.ofNullable(plainText(data.asString())))
-                    .forEach(text -> parts.add(PictureParts.text(text)));
+                    .forEach(text -> parts.add(ImageParts.text(text)));
         }
     }
 
@@ -177,7 +177,7 @@ public final class Contents {
                         .add(part.path("text").asString());
             } else {
                 if (texts != null) {
-                    list.add(PictureParts.text(texts.toString()));
+                    list.add(ImageParts.text(texts.toString()));
                 }
                 texts = null;
                 list.add(part);
@@ -186,7 +186,7 @@ public final class Contents {
         if (list.isEmpty()) {
             return list.stringNode(texts == null ? "" : texts.toString());
         }
-        return texts == null ? list : list.add(PictureParts.text(texts.toString()));
+        return texts == null ? list : list.add(ImageParts.text(texts.toString()));
     }
 
     /** For a place that takes only text. @throws ApiException for a picture or an unreadable part */

@@ -108,7 +108,7 @@ public final class MessageFields {
         List<JsonNode> parts = new ArrayList<>(Contents.read(content, path + ".content"));
         int own = parts.size();
         if (!message.path("refusal").asString("").isEmpty()) {
-            parts.add(PictureParts.text(message.path("refusal").asString()));
+            parts.add(ImageParts.text(message.path("refusal").asString()));
         }
         if (message.path("audio") instanceof ObjectNode audio) {
             parts.addAll(Contents.read(
@@ -126,7 +126,7 @@ public final class MessageFields {
                 throw found.refusal();
             }
             warnings.add(Local.Warning.unreadable("a note stands for a part of type " + found.type()));
-            return PictureParts.text(found.note());
+            return ImageParts.text(found.note());
         });
         message.set("content", Contents.compact(parts));
     }

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Objects;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
-import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorForm;
 import shoal.verticles.api.http.Replies;
@@ -67,7 +67,7 @@ final class InfillAnswer implements Answer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.TokenChance> weighed) {
+    public void token(Choice choice, List<Local.Logprob> weighed) {
         if (tokens++ == 0) {
             firstTokenNanos = System.nanoTime();
         }
@@ -77,7 +77,7 @@ final class InfillAnswer implements Answer {
         ObjectNode event = unsent().put("stop", false);
         if (!weighed.isEmpty()) {
             ObjectNode entry =
-                    Chances.entry(weighed).put("id", weighed.getFirst().token());
+                    LogprobJson.entry(weighed).put("id", weighed.getFirst().token());
             chances.add(entry);
             event.putArray(CHANCES).add(entry);
         }

@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
-import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
@@ -28,8 +28,8 @@ final class OllamaAnswer implements Answer {
     }
 
     @Override
-    public void weighed(List<Local.TokenChance> token) {
-        chances.add(Chances.entry(token));
+    public void weighed(List<Local.Logprob> token) {
+        chances.add(LogprobJson.entry(token));
     }
 
     /** A line has the log probabilities of all tokens since the last one, for not each token shows something. */

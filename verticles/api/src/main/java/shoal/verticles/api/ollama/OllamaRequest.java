@@ -16,8 +16,8 @@ import shoal.verticles.api.generation.Contents;
 import shoal.verticles.api.generation.Framing;
 import shoal.verticles.api.generation.GapFields;
 import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.ImageParts;
 import shoal.verticles.api.generation.MessageFields;
-import shoal.verticles.api.generation.PictureParts;
 import shoal.verticles.api.generation.Translation;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
@@ -119,7 +119,7 @@ final class OllamaRequest {
             if (!image.isString()) {
                 throw ApiException.wrong("images", "an entry of images is " + kind(image) + ", it must be base64");
             }
-            parts.add(PictureParts.of(image.asString()));
+            parts.add(ImageParts.of(image.asString()));
         }
         if (parts.isEmpty()) {
             return content;

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
-import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.generation.ToolFields;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
@@ -85,9 +85,9 @@ final class ChatAnswer extends CompletionAnswer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.TokenChance> chances) {
+    public void token(Choice choice, List<Local.Logprob> chances) {
         if (options.logProbabilities()) {
-            ObjectNode token = Chances.entry(chances);
+            ObjectNode token = LogprobJson.entry(chances);
             logProbabilities(choice).add(token);
             ObjectNode fields = takeDelta();
             fields.putObject("logprobs").putArray("content").add(token);

@@ -3,8 +3,8 @@ package shoal.verticles.api.openai;
 import java.util.List;
 import shoal.verticles.api.generation.Answer;
 import shoal.verticles.api.generation.Block;
-import shoal.verticles.api.generation.Chances;
 import shoal.verticles.api.generation.Choice;
+import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.Replies;
 import shoal.verticles.bus.Local;
@@ -44,8 +44,8 @@ final class ResponseAnswer implements Answer {
     }
 
     @Override
-    public void weighed(List<Local.TokenChance> token) {
-        unsent.add(Chances.entry(token));
+    public void weighed(List<Local.Logprob> token) {
+        unsent.add(LogprobJson.entry(token));
     }
 
     @Override
@@ -132,7 +132,7 @@ final class ResponseAnswer implements Answer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.TokenChance> chances) {
+    public void token(Choice choice, List<Local.Logprob> chances) {
         if (!choice.blocks().isEmpty() && choice.blocks().getLast().kind() == Block.Kind.THOUGHT) {
             reasoningTokens++;
         }

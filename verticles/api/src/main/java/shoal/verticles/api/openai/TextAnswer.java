@@ -28,7 +28,7 @@ final class TextAnswer extends CompletionAnswer {
      * @param offset in code points of the choice's text
      * @param chances empty for a prompt's first token, which nothing predicts
      */
-    private record Token(byte[] bytes, int offset, List<Local.TokenChance> chances) {}
+    private record Token(byte[] bytes, int offset, List<Local.Logprob> chances) {}
 
     private static final class Progress {
         final StringBuilder text = new StringBuilder();
@@ -54,7 +54,7 @@ final class TextAnswer extends CompletionAnswer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.TokenChance> chances) {
+    public void token(Choice choice, List<Local.Logprob> chances) {
         Progress state = progress(choice);
         if (options.logProbabilities() && !echo.only()) {
             add(state, chances.getFirst().bytes(), chances);
@@ -111,7 +111,7 @@ final class TextAnswer extends CompletionAnswer {
         return state;
     }
 
-    private static void add(Progress state, byte[] bytes, List<Local.TokenChance> chances) {
+    private static void add(Progress state, byte[] bytes, List<Local.Logprob> chances) {
         state.tokens.add(new Token(bytes, Math.max(0, state.offset), chances));
         state.offset += codePoints(bytes);
     }

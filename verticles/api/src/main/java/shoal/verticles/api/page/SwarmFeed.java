@@ -78,11 +78,11 @@ public final class SwarmFeed {
                 .writeHead();
         viewers.add(viewer);
         if (!looking) {
-            look(new SwarmPicture(self));
+            look(new SwarmEvents(self));
         }
     }
 
-    private void look(SwarmPicture picture) {
+    private void look(SwarmEvents picture) {
         viewers.removeIf(HttpServerResponse::closed);
         looking = !viewers.isEmpty();
         if (!looking) {
@@ -107,9 +107,9 @@ public final class SwarmFeed {
                 .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(picture)));
     }
 
-    private String event(SwarmPicture picture, Local.SwarmState state, Local.Work work) {
+    private String event(SwarmEvents picture, Local.SwarmState state, Local.Work work) {
         long now = System.nanoTime();
-        ObjectNode json = picture.next(new SwarmPicture.Look(
+        ObjectNode json = picture.next(new SwarmEvents.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
         json.putArray("models")
                 .addAll(models.lastKnown(state).stream().map(ModelCard::toJson).toList());

@@ -8,16 +8,16 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
 /** Stands in for a coordinator on a member that has none: it tells the swarm's state as the coordinators tell it. One event loop. */
-public record Gateway(CommandBus bus, Doors doors) {
+public record Gateway(CommandBus bus, ProxyClient proxy) {
     public void start() {
-        bus.answerLocally(Addresses.SWARM_STATE, _ -> doors.models().map(Gateway::state));
+        bus.answerLocally(Addresses.SWARM_STATE, _ -> proxy.models().map(Gateway::state));
         bus.answerLocally(Addresses.WORK, _ -> Future.succeededFuture(Local.Work.NONE));
     }
 
     /** It never accepts a request itself, so each one is forwarded. */
-    private static Local.SwarmState state(List<Doors.Served> served) {
+    private static Local.SwarmState state(List<ProxyClient.Served> served) {
         return served.stream()
-                .map(Doors.Served::card)
+                .map(ProxyClient.Served::card)
                 .min(Comparator.comparing((ModelCard card) -> !card.ready())
                         .thenComparing(card -> !card.facts().capabilities().contains("completion"))
                         .thenComparing(ModelCard::file))

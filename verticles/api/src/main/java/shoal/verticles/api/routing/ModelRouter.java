@@ -39,8 +39,8 @@ public final class ModelRouter {
     private final CommandBus bus;
     private final JsonBodies bodies;
     private final ApiMetrics metrics;
-    private final Doors doors;
-    private final DoorServer inner;
+    private final ProxyClient proxy;
+    private final ProxyServer inner;
     private final OwnCoordinator own;
     private final Membership membership;
     private final Supplier<Map<String, ModelPreset>> presets;
@@ -76,8 +76,8 @@ public final class ModelRouter {
             CommandBus bus,
             JsonBodies bodies,
             ApiMetrics metrics,
-            Doors doors,
-            DoorServer inner,
+            ProxyClient proxy,
+            ProxyServer inner,
             OwnCoordinator own,
             Membership membership) {
         this.own = own;
@@ -86,7 +86,7 @@ public final class ModelRouter {
         this.bus = bus;
         this.bodies = bodies;
         this.metrics = metrics;
-        this.doors = doors;
+        this.proxy = proxy;
         this.inner = inner;
     }
 
@@ -105,8 +105,8 @@ public final class ModelRouter {
 
     /** Runs a job of a request that came by {@link #owning}, or with no request on this process's coordinator. */
     public OwnedAnswer own(@Nullable RoutingContext request, ModelCard model, Local.Job job, Consumer<Local> client) {
-        var answer = new OwnedAnswer(doors, own, model, job, client);
-        answer.begin(request == null ? doors.own() : request.get(FIRST, doors.own()));
+        var answer = new OwnedAnswer(proxy, own, model, job, client);
+        answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
         return answer;
     }
 
@@ -130,12 +130,12 @@ public final class ModelRouter {
                 return route.answer(request, body, model).map(true);
             }
             Future<@Nullable Contact> elsewhere =
-                    isForwarded(request) ? Future.succeededFuture(null) : doors.find(model.file());
+                    isForwarded(request) ? Future.succeededFuture(null) : proxy.find(model.file());
             return elsewhere.compose(there -> {
                 if (there == null) {
                     return isWorthWaiting(request, model, sinceNanos)
                             .compose(waits -> waits
-                                    ? doors.pause()
+                                    ? proxy.pause()
                                             .compose(_ -> dispatch(request, body, model, route, owns, sinceNanos))
                                     : isOwn
                                             ? overview(request)
@@ -145,7 +145,7 @@ public final class ModelRouter {
                                                     + "' is not ready; /health of its coordinator says why")));
                 }
                 if (owns
-                        && doors.allTakeJobs(model.file())
+                        && proxy.allTakeJobs(model.file())
                         && !membership.isPrivate().getAsBoolean()) {
                     return route.answer(request.put(FIRST, there.id()), body, model)
                             .map(true);
@@ -160,7 +160,7 @@ public final class ModelRouter {
         if (isForwarded(request) || request.response().closed()) {
             return Future.succeededFuture(false);
         }
-        return doors.expectsTakeOver() ? Future.succeededFuture(true) : doors.isAboutToServe(model, sinceNanos);
+        return proxy.expectsTakeOver() ? Future.succeededFuture(true) : proxy.isAboutToServe(model, sinceNanos);
     }
 
     /** Tells of this machine's default model. */
@@ -171,11 +171,11 @@ public final class ModelRouter {
     public Future<Overview> overview(boolean ownOnly) {
         return swarm().compose(state -> state.leads() || ownOnly || state.model() == null
                 ? Future.succeededFuture(overviewOf(state))
-                : doors.models()
+                : proxy.models()
                         .map(all -> all.stream()
                                 .filter(each ->
                                         each.leads() && each.card().file().equals(state.model()))
-                                .min(Doors.READY_FIRST)
+                                .min(ProxyClient.READY_FIRST)
                                 .map(leader -> new Overview(
                                         leader.card().ready(),
                                         leader.card().ready()
@@ -192,7 +192,7 @@ public final class ModelRouter {
         return new Overview(
                 state.ready(),
                 state.trouble(),
-                state.leads() ? doors.own() : null,
+                state.leads() ? proxy.own() : null,
                 state.leads() ? membership.machine().get() : "");
     }
 
@@ -212,12 +212,12 @@ public final class ModelRouter {
     /** Forwards a request if another coordinator leads this one's model, and completes with whether that one took it. */
     public Future<Boolean> forwardToLeader(RoutingContext request) {
         return swarm().compose(state -> (state.leads()
-                        ? Future.succeededFuture(List.<Doors.Served>of())
+                        ? Future.succeededFuture(List.<ProxyClient.Served>of())
                         : others(request))
                 .compose(all -> all.stream()
                         .filter(each -> each.leads() && each.card().file().equals(state.model()))
-                        .min(Doors.READY_FIRST)
-                        .map(leader -> doors.handOn(
+                        .min(ProxyClient.READY_FIRST)
+                        .map(leader -> proxy.handOn(
                                         request, null, leader.coordinator(), user(request), status -> status == 200)
                                 .otherwise(false))
                         .orElse(Future.succeededFuture(false))));
@@ -234,11 +234,11 @@ public final class ModelRouter {
 
     /** Until the first byte of the answer, a standby can get the request in place of a coordinator that is gone. */
     private Future<Boolean> forward(RoutingContext request, @Nullable Buffer body, String model, Contact there) {
-        return doors.handOn(request, body, there, user(request), _ -> true)
-                .recover(failure -> doors.successor(model, there)
+        return proxy.handOn(request, body, there, user(request), _ -> true)
+                .recover(failure -> proxy.successor(model, there)
                         .compose(next -> next == null || request.response().closed()
                                 ? Future.failedFuture(failure)
-                                : doors.handOn(request, body, next, user(request), _ -> true)))
+                                : proxy.handOn(request, body, next, user(request), _ -> true)))
                 .onSuccess(_ -> metrics.answered(request.response().getStatusCode()))
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,
@@ -254,10 +254,10 @@ public final class ModelRouter {
                     if (name == null || isForwarded(request) || name.equals(state.model()) && state.accepting()) {
                         return Future.succeededFuture(false);
                     }
-                    return doors.find(name)
+                    return proxy.find(name)
                             .compose(there -> there == null
                                     ? Future.succeededFuture(false)
-                                    : doors.handOn(request, null, there, user(request), status -> status == 200));
+                                    : proxy.handOn(request, null, there, user(request), status -> status == 200));
                 })
                 .otherwise(false);
     }
@@ -276,13 +276,13 @@ public final class ModelRouter {
         return others(request).compose(served -> {
             Future<Boolean> found = Future.succeededFuture(false);
             for (Contact next : served.stream()
-                    .sorted(Doors.READY_FIRST)
-                    .map(Doors.Served::coordinator)
+                    .sorted(ProxyClient.READY_FIRST)
+                    .map(ProxyClient.Served::coordinator)
                     .distinct()
                     .toList()) {
                 found = found.compose(done -> done
                         ? Future.succeededFuture(true)
-                        : doors.handOn(request, null, next, user(request), status -> status != 404 && status != 503)
+                        : proxy.handOn(request, null, next, user(request), status -> status != 404 && status != 503)
                                 .otherwise(false));
             }
             return found;
@@ -291,7 +291,7 @@ public final class ModelRouter {
 
     /** Asks a coordinator of each other model for a JSON page. An error is a page too. */
     public Future<List<JsonNode>> askOthers(String path, int maxBytes) {
-        return doors.askEachModel(path, maxBytes);
+        return proxy.askEachModel(path, maxBytes);
     }
 
     /** Finds a model, ready or not. An empty name and {@code default} mean the own one. */
@@ -330,7 +330,7 @@ public final class ModelRouter {
 
     /** Without a roster, nobody knows which model a coordinator will have once it has found one. */
     private ApiException unknown(String name, Local.SwarmState state, List<ModelCard> cards) {
-        if (!presets.get().isEmpty() || state.model() != null && !doors.oneSearches()) {
+        if (!presets.get().isEmpty() || state.model() != null && !proxy.oneSearches()) {
             return notServed(name, cards);
         }
         return ApiException.notReady(
@@ -368,10 +368,10 @@ public final class ModelRouter {
 
     /** Lists them all, also for a request that was forwarded here. */
     public Future<List<ModelCard>> all() {
-        return doors.models().compose(served -> swarm().map(state -> listed(state, served)));
+        return proxy.models().compose(served -> swarm().map(state -> listed(state, served)));
     }
 
-    private List<ModelCard> listed(Local.SwarmState state, List<Doors.Served> served) {
+    private List<ModelCard> listed(Local.SwarmState state, List<ProxyClient.Served> served) {
         var all = new LinkedHashMap<String, ModelCard>();
         merged(state, served).forEach(card -> all.put(card.file(), card));
         presets.get().keySet().forEach(file -> all.putIfAbsent(file, ModelCard.starting(file)));
@@ -380,12 +380,12 @@ public final class ModelRouter {
 
     /** Lists those that run under their files' names, as last heard of, without waiting for the other coordinators. */
     public List<ModelCard> lastKnown(Local.SwarmState state) {
-        return merged(state, doors.lastKnown());
+        return merged(state, proxy.lastKnown());
     }
 
-    private static List<ModelCard> merged(Local.SwarmState state, List<Doors.Served> served) {
+    private static List<ModelCard> merged(Local.SwarmState state, List<ProxyClient.Served> served) {
         var all = new LinkedHashMap<String, ModelCard>();
-        Stream.concat(Stream.ofNullable(ModelCard.of(state)), served.stream().map(Doors.Served::card))
+        Stream.concat(Stream.ofNullable(ModelCard.of(state)), served.stream().map(ProxyClient.Served::card))
                 .forEach(card -> all.merge(
                         card.file(),
                         card,
@@ -398,8 +398,8 @@ public final class ModelRouter {
         return List.copyOf(all.values());
     }
 
-    private Future<List<Doors.Served>> others(RoutingContext request) {
-        return isForwarded(request) ? Future.succeededFuture(List.of()) : doors.models();
+    private Future<List<ProxyClient.Served>> others(RoutingContext request) {
+        return isForwarded(request) ? Future.succeededFuture(List.of()) : proxy.models();
     }
 
     private boolean isForwarded(RoutingContext request) {

@@ -14,7 +14,7 @@ import shoal.verticles.driver.MachineDriver;
 
 /** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
 public final class OwnedAnswer {
-    private final Doors doors;
+    private final ProxyClient proxy;
     private final OwnCoordinator own;
     private final ModelCard model;
     private final Local.Job job;
@@ -28,13 +28,13 @@ public final class OwnedAnswer {
     private int tokens;
 
     /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
-    OwnedAnswer(Doors doors, OwnCoordinator own, ModelCard model, Local.Job job, Consumer<Local> client) {
-        this.doors = doors;
+    OwnedAnswer(ProxyClient proxy, OwnCoordinator own, ModelCard model, Local.Job job, Consumer<Local> client) {
+        this.proxy = proxy;
         this.own = own;
         this.model = model;
         this.job = job;
         this.client = client;
-        driver = new MachineDriver<>(doors.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
+        driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
             client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });
@@ -42,8 +42,8 @@ public final class OwnedAnswer {
 
     void begin(NodeId coordinator) {
         // The client hears nothing before it has this object.
-        doors.vertx().runOnContext(_ -> {
-            driver.feed(new Input.Known<>(doors.coordinators()));
+        proxy.vertx().runOnContext(_ -> {
+            driver.feed(new Input.Known<>(proxy.coordinators()));
             driver.feed(new Input.Begin<>(coordinator));
         });
     }
@@ -67,7 +67,7 @@ public final class OwnedAnswer {
             case Effect.Start<Local> wish -> start(wish);
             case Effect.Stop<Local> _ -> Objects.requireNonNull(attempt).stop();
             case Effect.Ask<Local>(NodeId coordinator) ->
-                doors.duty(coordinator)
+                proxy.duty(coordinator)
                         .onComplete((reply, failure) -> driver.feed(
                                 failure == null
                                                 && reply.model()
@@ -75,7 +75,7 @@ public final class OwnedAnswer {
                                                         .equals(model.facts().digest())
                                         ? new Input.Replied<>(coordinator, reply.duty(), reply.reason())
                                         : new Input.Replied<>(coordinator, null, "")));
-            case Effect.Discover<Local>() -> doors.discover().onSuccess(known -> driver.feed(new Input.Known<>(known)));
+            case Effect.Discover<Local>() -> proxy.discover().onSuccess(known -> driver.feed(new Input.Known<>(known)));
             case Effect.Deliver<Local>(Local piece) -> {
                 clock.token();
                 client.accept(piece);
@@ -102,9 +102,9 @@ public final class OwnedAnswer {
         Local.Job next = job.as(
                 hasMoved ? job.id() + "#" + number : job.id(),
                 accepted == null ? null : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
-        attempt = doors.isOwn(wish.coordinator())
+        attempt = proxy.isOwn(wish.coordinator())
                 ? own.start(next, news -> hear(number, news))
-                : doors.start(wish.coordinator(), next, news -> hear(number, news));
+                : proxy.start(wish.coordinator(), next, news -> hear(number, news));
     }
 
     private void hear(int number, Local news) {

@@ -19,7 +19,7 @@ final class RemoteAttempt implements Attempt {
     RemoteAttempt(Vertx vertx, Future<FrameStream> opening, Local.Job job, Consumer<Local> heard) {
         this.heard = heard;
         stream = opening;
-        Future<Frame> written = vertx.executeBlocking(() -> DoorMessages.write(job), false)
+        Future<Frame> written = vertx.executeBlocking(() -> ProxyMessages.write(job), false)
                 .onFailure(tooLarge -> hear(new Local.BadRequest(
                         "the request cannot be handed to the coordinator: " + tooLarge.getMessage())));
         Future.all(opening, written)
@@ -39,7 +39,7 @@ final class RemoteAttempt implements Attempt {
             hear(
                     frame instanceof Frame.Refused(ErrorCode code, String why)
                             ? new Local.GenerationNews.Broken(code, why)
-                            : DoorMessages.read(frame, ""));
+                            : ProxyMessages.read(frame, ""));
         } catch (MalformedException malformed) {
             hear(new Local.GenerationNews.Broken(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
         }
@@ -62,7 +62,7 @@ final class RemoteAttempt implements Attempt {
     @Override
     public void finish() {
         if (!over) {
-            stream.onSuccess(open -> open.send(DoorMessages.write(new Local.FinishGeneration(""))));
+            stream.onSuccess(open -> open.send(ProxyMessages.write(new Local.FinishGeneration(""))));
         }
     }
 

@@ -165,7 +165,7 @@ public final class ChatCommand implements Callable<Integer> {
             } catch (RuntimeException failure) {
                 throw LocalModel.inFile(template == null ? model.label() : template, failure);
             }
-            var pictures = new ChatPictures(
+            var pictures = new ChatImages(
                     () -> projectorOptions.find(named.model(), model.path()),
                     PictureInput.of(local.header()),
                     computeOptions.threads(),
@@ -278,7 +278,7 @@ public final class ChatCommand implements Callable<Integer> {
         private final Sampling sampling;
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
-        private final ChatPictures pictures;
+        private final ChatImages pictures;
         private final ArrivalDisplay display;
         private long seed;
 
@@ -292,7 +292,7 @@ public final class ChatCommand implements Callable<Integer> {
                 ChatFormat format,
                 Sampling sampling,
                 @Nullable Drafter drafter,
-                ChatPictures pictures,
+                ChatImages pictures,
                 ArrivalDisplay display) {
             this.display = display;
             this.pictures = pictures;

@@ -22,7 +22,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.disk.AtomicFile;
-import shoal.verticles.prefix.PrefixShelf;
+import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileHasher;
 
 /** The made prefixes of the default store, as commands see them. */
@@ -34,11 +34,11 @@ final class MadePrefixes {
     }
 
     Path directory() {
-        return store.resolve(PrefixShelf.MADE_DIRECTORY);
+        return store.resolve(PrefixStore.MADE_DIRECTORY);
     }
 
-    PrefixShelf shelf() {
-        return new PrefixShelf(directory(), null, 0, MadePrefixes::warn);
+    PrefixStore shelf() {
+        return new PrefixStore(directory(), null, 0, MadePrefixes::warn);
     }
 
     static void warn(String line) {

@@ -35,7 +35,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.Links;
-import shoal.verticles.prefix.PrefixShelf;
+import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileWriter;
 
 /** Imports a prefix file from another machine, after checking it against the model. */
@@ -109,7 +109,7 @@ final class PrefixAddCommand implements Callable<Integer> {
 
     /** The hexadecimal digits of a name as it was typed. */
     static String digits(String name) {
-        return name.strip().toLowerCase(Locale.ROOT).replaceFirst("\\" + PrefixShelf.MADE + "$", "");
+        return name.strip().toLowerCase(Locale.ROOT).replaceFirst("\\" + PrefixStore.MADE + "$", "");
     }
 
     private String linkAt(Endpoint peer) throws IOException {
@@ -118,7 +118,7 @@ final class PrefixAddCommand implements Callable<Integer> {
                     .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), PATIENCE)));
             return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
                     .stream()
-                            .filter(file -> file.name().equals(digits(prefix) + PrefixShelf.MADE))
+                            .filter(file -> file.name().equals(digits(prefix) + PrefixStore.MADE))
                             .map(file -> new MagnetLink(new InfoHash(file.infoHash()), file.name(), List.of(peer))
                                     .toString())
                             .findFirst()

@@ -22,7 +22,7 @@ import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
-import shoal.verticles.prefix.PrefixShelf;
+import shoal.verticles.prefix.PrefixStore;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The parent command of {@code shoal prefix}; it lists the subcommands. */
@@ -62,7 +62,7 @@ public final class PrefixCommand implements Runnable {
         @Option(names = "--store", paramLabel = "DIR", description = "Where to look; else " + DefaultStore.HELP)
         private @Nullable Path named;
 
-        List<PrefixShelf.Entry> entries() throws IOException {
+        List<PrefixStore.Entry> entries() throws IOException {
             Path store = named == null ? new MadePrefixes().store() : named;
             if (!Files.isDirectory(store)) {
                 if (named != null) {
@@ -70,13 +70,13 @@ public final class PrefixCommand implements Runnable {
                 }
                 return List.of();
             }
-            Path made = store.resolve(PrefixShelf.MADE_DIRECTORY);
-            var entries = new ArrayList<>(new PrefixShelf(made, null, 0, MadePrefixes::warn).entries());
+            Path made = store.resolve(PrefixStore.MADE_DIRECTORY);
+            var entries = new ArrayList<>(new PrefixStore(made, null, 0, MadePrefixes::warn).entries());
             try (Stream<Path> below = Files.walk(store.toRealPath(), DEPTH)) {
-                for (Path kept : below.filter(path -> path.endsWith(PrefixShelf.KEPT_DIRECTORY))
+                for (Path kept : below.filter(path -> path.endsWith(PrefixStore.KEPT_DIRECTORY))
                         .sorted()
                         .toList()) {
-                    new PrefixShelf(made, kept, 0, MadePrefixes::warn)
+                    new PrefixStore(made, kept, 0, MadePrefixes::warn)
                             .entries().stream().filter(entry -> !entry.isMade()).forEach(entries::add);
                 }
             }
@@ -100,7 +100,7 @@ public final class PrefixCommand implements Runnable {
 
         @Override
         public Integer call() throws IOException {
-            List<PrefixShelf.Entry> entries = stores.entries();
+            List<PrefixStore.Entry> entries = stores.entries();
             if (!json) {
                 System.out.print(
                         entries.isEmpty()
@@ -116,7 +116,7 @@ public final class PrefixCommand implements Runnable {
                                         "cache",
                                         "bytes"));
             }
-            for (PrefixShelf.Entry entry : entries) {
+            for (PrefixStore.Entry entry : entries) {
                 PrefixHeader header = entry.header();
                 if (json) {
                     Map<String, Object> fields = fields(entry.path(), header, entry.size());
@@ -159,12 +159,12 @@ public final class PrefixCommand implements Runnable {
                 throw new IllegalArgumentException(
                         "no prefix is named; shoal prefix ls shows the names, and --kept means all automatic ones");
             }
-            List<PrefixShelf.Entry> entries = stores.entries();
+            List<PrefixStore.Entry> entries = stores.entries();
             var going = new LinkedHashSet<>(
                     entries.stream().filter(entry -> kept && !entry.isMade()).toList());
             for (String name : names) {
                 String digits = PrefixAddCommand.digits(name);
-                List<PrefixShelf.Entry> meant = entries.stream()
+                List<PrefixStore.Entry> meant = entries.stream()
                         .filter(entry -> digits.length() >= LEAST_DIGITS
                                 && entry.header().name().startsWith(digits))
                         .toList();
@@ -179,7 +179,7 @@ public final class PrefixCommand implements Runnable {
                 }
                 going.addAll(meant);
             }
-            for (PrefixShelf.Entry entry : going) {
+            for (PrefixStore.Entry entry : going) {
                 Files.deleteIfExists(entry.path());
                 System.out.printf(
                         Locale.ROOT, "%s: %,d bytes freed%n", entry.header().name(), entry.size());

@@ -24,7 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
         mixinStandardHelpOptions = true)
 public final class GatekeeperCommand implements Callable<Integer> {
     @Mixin
-    private final CoordinatorDoor door = new CoordinatorDoor();
+    private final CoordinatorHttp door = new CoordinatorHttp();
 
     @Parameters(
             index = "0",

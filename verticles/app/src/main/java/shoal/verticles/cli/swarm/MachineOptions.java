@@ -167,7 +167,8 @@ final class MachineOptions {
         if (System.getProperty(ConsoleLog.LEVEL_SET) == null) {
             ConsoleLog.setLevel("warn");
             var log = (LoggerContext) LoggerFactory.getILoggerFactory();
-            for (String noisy : List.of("shoal.verticles.quic.Relays", "shoal.verticles.coordinator.UpkeepDriver")) {
+            for (String noisy :
+                    List.of("shoal.verticles.quic.Relays", "shoal.verticles.coordinator.ReconcilerDriver")) {
                 log.getLogger(noisy).setLevel(Level.ERROR);
             }
         }

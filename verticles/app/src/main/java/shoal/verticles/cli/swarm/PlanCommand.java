@@ -37,7 +37,7 @@ import tools.jackson.databind.json.JsonMapper;
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
-    private final CoordinatorDoor door = new CoordinatorDoor();
+    private final CoordinatorHttp door = new CoordinatorHttp();
 
     @Mixin
     private final ContextOptions context = new ContextOptions();

@@ -44,7 +44,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private @Nullable String model;
 
     @Mixin
-    private final CoordinatorDoor door = new CoordinatorDoor();
+    private final CoordinatorHttp door = new CoordinatorHttp();
 
     @Option(
             names = "--bootstrap",

@@ -65,7 +65,7 @@ public final class Audits {
     private final Members members;
     private final Listener listener;
     private final AuditCalls calls;
-    private final Liars liars;
+    private final BanList bans;
     private final GroupTrust trust;
     private final SecureRandom random = new SecureRandom();
     private final AuditDraw draw;
@@ -102,7 +102,7 @@ public final class Audits {
         }
     }
 
-    public interface Listener extends Liars.Listener {
+    public interface Listener extends BanList.Listener {
         /** Nothing is proven against the node, but a spare had better take its place. */
         void doubted(NodeId node, String why);
     }
@@ -131,7 +131,7 @@ public final class Audits {
                 System::nanoTime,
                 () -> driver.feed(new EngineInput.HelpersChanged()),
                 () -> driver.feed(new EngineInput.DropCache()));
-        liars = new Liars(vertx, endpoint, calls, VerdictFolder.of(profile), new Liars.Listener() {
+        bans = new BanList(vertx, endpoint, calls, VerdictFolder.of(profile), new BanList.Listener() {
             @Override
             public void barred(NodeId node, String why) {
                 // The pipeline stops first, so that nothing is redone on the liar.
@@ -153,11 +153,11 @@ public final class Audits {
     }
 
     public Future<?> start() {
-        return liars.start(bus);
+        return bans.start(bus);
     }
 
-    public Liars liars() {
-        return liars;
+    public BanList bans() {
+        return bans;
     }
 
     public GroupTrust trust() {
@@ -296,7 +296,7 @@ public final class Audits {
 
     Future<?> convict(Evidence evidence, Hash256 right) {
         driver.feed(new EngineInput.PurgePrefixes()); // The node may have lied before audits were on.
-        return liars.convict(evidence, right);
+        return bans.convict(evidence, right);
     }
 
     /** A claim with helpers is false, and nothing shows which member is at fault. From now on each of them signs alone. */
@@ -369,7 +369,7 @@ public final class Audits {
                 confirmed,
                 positions,
                 redos,
-                liars.verdicts(),
+                bans.verdicts(),
                 dissolutions,
                 trust.excluded().stream().sorted().toList());
     }

@@ -31,7 +31,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.nodes.Members;
 import shoal.verticles.coordinator.placement.ExpertOrders;
-import shoal.verticles.coordinator.placement.Placing;
+import shoal.verticles.coordinator.placement.Placer;
 import shoal.verticles.peer.Peers;
 
 /** Gathers what is known of the nodes, and puts it to {@link GroupPlanner} on a worker. One event loop. */
@@ -40,7 +40,7 @@ public final class GroupChoice {
     private final Profile profile;
     private final Members members;
     private final ExpertOrders experts;
-    private final Placing placing;
+    private final Placer placing;
     private final Surveys surveys;
     private final GroupExperience experience = new GroupExperience();
 
@@ -59,7 +59,7 @@ public final class GroupChoice {
         }
     }
 
-    public GroupChoice(Peers endpoint, Placing placing, Profile profile, Members members, ExpertOrders experts) {
+    public GroupChoice(Peers endpoint, Placer placing, Profile profile, Members members, ExpertOrders experts) {
         this.endpoint = endpoint;
         this.profile = profile;
         this.members = members;

@@ -23,7 +23,7 @@ import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.SpeedWindow;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.placement.Placing;
+import shoal.verticles.coordinator.placement.Placer;
 
 /**
  * What a coordinator knows at one moment that bears on groups. A worker turns it into the planner's question.
@@ -73,7 +73,7 @@ record GroupFacts(
     GroupQuestion question(Ways known) {
         Model model = cutModel();
         var work = new GroupWork(
-                Placing.memory(model, profile), model.kind(), profile.compute().contextLength());
+                Placer.memory(model, profile), model.kind(), profile.compute().contextLength());
         List<LayerWeights.Part> parts = model.shardParts();
         var stages = new ArrayList<GroupQuestion.Stage>();
         for (int i = 0; i < parts.size(); i++) {
@@ -82,7 +82,7 @@ record GroupFacts(
             stages.add(new GroupQuestion.Stage(
                     layout.leaders().get(i), counted > 0 ? estimate.withExchanges(counted) : estimate));
         }
-        Map<NodeId, LikeSpeeds.Settled> speeds = Placing.speeds(model, nodes);
+        Map<NodeId, LikeSpeeds.Settled> speeds = Placer.speeds(model, nodes);
         var all = new HashMap<NodeId, GroupQuestion.Node>();
         for (Result.Capabilities node : nodes) {
             LikeSpeeds.Settled speed = speeds.get(node.node());
@@ -93,7 +93,7 @@ record GroupFacts(
                     new GroupQuestion.Node(
                             (speed == null ? PlacementPlanner.ASSUMED_BYTES_PER_SECOND : speed.bytesPerSecond())
                                     * (pace == 0 ? 1 : pace),
-                            Placing.memoryFor(model, node),
+                            Placer.memoryFor(model, node),
                             new GroupQuestion.Host(hostOf(node.contact()), Math.max(1, node.cores())),
                             // A device needs one thread to feed it.
                             report == null ? node.cores() : report.exact() ? report.threads() : 1,
@@ -113,7 +113,7 @@ record GroupFacts(
                 stages,
                 all,
                 network,
-                Placing.privacy(model, model.shardRanges(), profile),
+                Placer.privacy(model, model.shardRanges(), profile),
                 layout.sequences(),
                 isForced());
     }
@@ -145,7 +145,7 @@ record GroupFacts(
         } else if (!report.leads()) {
             return "its layers run on a device";
         } else if (model.isMixture()
-                && (bytes > Placing.memoryFor(model, node)
+                && (bytes > Placer.memoryFor(model, node)
                         || paging != null && paging.limitBytes() > 0
                         || profile.coordinator().placeBy().equals("experts"))) {
             return "it pages its experts";

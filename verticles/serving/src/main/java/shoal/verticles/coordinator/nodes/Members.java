@@ -42,7 +42,7 @@ public final class Members {
     private final CommandBus bus;
     private final Commands commands;
     private final Profile profile;
-    private final Watch watch;
+    private final Heartbeats watch;
     private final Listener listener;
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
     private final Set<NodeId> asking = new HashSet<>();
@@ -59,7 +59,8 @@ public final class Members {
         void described(NodeId node);
     }
 
-    public Members(Vertx vertx, CommandBus bus, Commands commands, Profile profile, Watch watch, Listener listener) {
+    public Members(
+            Vertx vertx, CommandBus bus, Commands commands, Profile profile, Heartbeats watch, Listener listener) {
         this.vertx = vertx;
         this.bus = bus;
         this.commands = commands;

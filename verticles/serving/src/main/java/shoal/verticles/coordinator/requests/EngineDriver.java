@@ -21,7 +21,7 @@ import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.audits.Audits;
-import shoal.verticles.coordinator.experts.Gatekeeping;
+import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftModel;
 import shoal.verticles.coordinator.nodes.StageStreams;
 import shoal.verticles.coordinator.prefixes.DiskPrefixes;
@@ -37,7 +37,7 @@ public final class EngineDriver {
     private final StageStreams stages;
     private final Audits audits;
     private final DiskPrefixes prefixes;
-    private final Gatekeeping gatekeeping;
+    private final ExpertPrediction prediction;
     private final Tracer tracer;
     private final Map<Long, Submitted> submitted = new HashMap<>();
     private @Nullable DraftModel draft;
@@ -52,13 +52,13 @@ public final class EngineDriver {
             StageStreams stages,
             Audits audits,
             DiskPrefixes prefixes,
-            Gatekeeping gatekeeping,
+            ExpertPrediction prediction,
             Tracer tracer) {
         this.driver = driver;
         this.stages = stages;
         this.audits = audits;
         this.prefixes = prefixes;
-        this.gatekeeping = gatekeeping;
+        this.prediction = prediction;
         this.tracer = tracer;
     }
 
@@ -96,7 +96,7 @@ public final class EngineDriver {
             case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish) ->
                 Objects.requireNonNull(draft)
                         .guess(wish, guesses -> driver.feed(new EngineInput.Drafted(engine, guesses)));
-            case EngineEffect.Experts(Frame.ExpertReport report) -> gatekeeping.hear(report);
+            case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
             case EngineEffect.RestorePrefix wish -> prefixes.restore(wish).onSuccess(driver::feed);
             case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix) -> prefixes.keep(prefix);
             case EngineEffect.PurgePrefixes() -> prefixes.purge();
@@ -124,7 +124,7 @@ public final class EngineDriver {
         if (of.trace() != null) {
             of.trace().hear(event);
         }
-        gatekeeping.hear(of.request(), event);
+        prediction.hear(of.request(), event);
         of.listener().accept(event);
         if (event instanceof RequestEvent.End) {
             submitted.remove(id);

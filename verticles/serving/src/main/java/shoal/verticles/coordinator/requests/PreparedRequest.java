@@ -19,7 +19,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Local;
-import shoal.verticles.coordinator.images.PictureChat;
+import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.Model;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -37,7 +37,7 @@ record PreparedRequest(
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
     /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(Model model, Local.StartGeneration job, @Nullable PictureChat pictures) {
+    static PreparedRequest of(Model model, Local.StartGeneration job, @Nullable ImageChat pictures) {
         if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);

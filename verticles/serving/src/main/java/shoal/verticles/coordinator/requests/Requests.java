@@ -27,8 +27,8 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
-import shoal.verticles.coordinator.images.PictureChat;
-import shoal.verticles.coordinator.images.Pictures;
+import shoal.verticles.coordinator.images.ImageChat;
+import shoal.verticles.coordinator.images.Images;
 import shoal.verticles.coordinator.model.Embedder;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
@@ -41,7 +41,7 @@ public final class Requests {
     private final CoordinatorDriver driver;
     private final EngineDriver engine;
     private final Audits audits;
-    private final Pictures pictures;
+    private final Images pictures;
     private final ModelPreset preset;
     private final Supplier<String> waitingReason;
 
@@ -58,7 +58,7 @@ public final class Requests {
             CoordinatorDriver driver,
             EngineDriver engine,
             Audits audits,
-            Pictures pictures,
+            Images pictures,
             ModelPreset preset,
             Supplier<String> waitingReason) {
         this.vertx = vertx;
@@ -112,7 +112,7 @@ public final class Requests {
     private Future<Local.Tokenized> tokenize(Local.Tokenize wish) {
         Model model = driver.serving();
         Local.Prompt prompt = withPreset(wish.prompt(), preset);
-        return PictureChat.hasPictures(prompt)
+        return ImageChat.hasPictures(prompt)
                 ? pictures.read(model, prompt)
                         .map(chat -> model.tokenized(chat.prompt().tokens()))
                 : vertx.executeBlocking(
@@ -121,13 +121,13 @@ public final class Requests {
 
     private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock) {
         Model model = driver.serving();
-        return PictureChat.hasPictures(job.prompt())
+        return ImageChat.hasPictures(job.prompt())
                 ? pictures.read(model, job.prompt()).compose(chat -> admit(job, warnings, clock, chat))
                 : admit(job, warnings, clock, null);
     }
 
     private Future<Local.Admission> admit(
-            Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock, @Nullable PictureChat chat) {
+            Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock, @Nullable ImageChat chat) {
         Model model = driver.knownModel();
         int context = driver.contextLength(profile);
         return vertx.executeBlocking(() -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
@@ -162,7 +162,7 @@ public final class Requests {
             Local.StartGeneration job,
             PreparedRequest prepared,
             int maxTokens,
-            @Nullable PictureChat chat,
+            @Nullable ImageChat chat,
             AnswerClock clock,
             Local.Admission accepted) {
         var response = new ResponseStream(
@@ -195,7 +195,7 @@ public final class Requests {
             }
         }
         List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
-        Pictures.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat);
+        Images.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat);
         if (held == null && !images.isEmpty()) {
             return Future.succeededFuture(new Local.GenerationNews.Broken(
                     ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));

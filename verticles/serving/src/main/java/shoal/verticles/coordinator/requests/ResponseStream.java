@@ -145,10 +145,10 @@ final class ResponseStream implements Consumer<RequestEvent> {
     }
 
     /** The token itself, then the likeliest ones. */
-    private List<Local.TokenChance> chances(int token, float logProbability, List<TokenLogprob> top) {
+    private List<Local.Logprob> chances(int token, float logProbability, List<TokenLogprob> top) {
         Tokenizer tokenizer = driver.knownModel().tokenizer();
         return Stream.concat(Stream.of(new TokenLogprob(token, logProbability)), top.stream())
-                .map(each -> new Local.TokenChance(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))
+                .map(each -> new Local.Logprob(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))
                 .toList();
     }
 

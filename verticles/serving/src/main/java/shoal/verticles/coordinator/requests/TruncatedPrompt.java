@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.Local;
-import shoal.verticles.coordinator.images.PictureChat;
+import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.Model;
 
 /** What is left of a prompt that was too long, and the words that tell its client so. */
@@ -24,7 +24,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
             Local.StartGeneration request,
             Local.Truncation wanted,
             List<Integer> tokens,
-            @Nullable PictureChat pictures,
+            @Nullable ImageChat pictures,
             Model model,
             int context) {
         int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
@@ -56,12 +56,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
     }
 
     private static TruncatedPrompt chat(
-            Local.Prompt.Chat chat,
-            @Nullable PictureChat pictures,
-            int tokens,
-            int limit,
-            boolean isNamed,
-            Model model) {
+            Local.Prompt.Chat chat, @Nullable ImageChat pictures, int tokens, int limit, boolean isNamed, Model model) {
         var turns = new Turns(chat.messages());
         IntUnaryOperator size = cut -> pictures == null
                 ? model.encode(turns.from(cut, chat), null).size()

@@ -26,8 +26,8 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.nodes.Heartbeats;
 import shoal.verticles.coordinator.nodes.Members;
-import shoal.verticles.coordinator.nodes.Watch;
 
 /**
  * Lists the machines, and what each does now. A lost one is not shown. A node that is too busy to answer, but not lost, is shown
@@ -41,7 +41,7 @@ public final class SwarmStatus {
     private final Profile profile;
     private final NodeId self;
     private final Members members;
-    private final Watch watch;
+    private final Heartbeats watch;
     private final Supplier<@Nullable Pipeline> pipeline;
     private final Supplier<List<Local.GroupState>> groups;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
@@ -53,7 +53,7 @@ public final class SwarmStatus {
             Profile profile,
             NodeId self,
             Members members,
-            Watch watch,
+            Heartbeats watch,
             Supplier<@Nullable Pipeline> pipeline,
             Supplier<List<Local.GroupState>> groups) {
         this.bus = bus;

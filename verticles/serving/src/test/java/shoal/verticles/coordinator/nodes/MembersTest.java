@@ -30,7 +30,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Which nodes take work, by the capabilities that they tell over the bus. */
 @Timeout(60)
-final class MembersTest implements Watch.Listener, Members.Listener {
+final class MembersTest implements Heartbeats.Listener, Members.Listener {
     private final Vertx vertx = Vertx.vertx();
     private final CommandBus bus = CommandBus.install(vertx);
 
@@ -47,7 +47,7 @@ final class MembersTest implements Watch.Listener, Members.Listener {
         NodeId older = olderNode();
         Promise<String> waiting = Promise.promise();
         vertx.runOnContext(_ -> {
-            var watch = new Watch(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
+            var watch = new Heartbeats(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
             var members =
                     new Members(vertx, bus, new Commands(bus, own.nodeId()), new ProfileReader().read(), watch, this);
             members.ask(older, "is up")

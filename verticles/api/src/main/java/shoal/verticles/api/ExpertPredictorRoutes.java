@@ -1,0 +1,71 @@
+package shoal.verticles.api;
+
+import io.vertx.core.Future;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import shoal.codec.expert.GatekeeperTraining;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.Fields;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.api.routing.ModelCard;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.ProxyServer;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Announces prompts to the gatekeeper, and shows and trains it. */
+record ExpertPredictorRoutes(CommandBus bus, ModelRouter models) {
+    void mount(Router router) {
+        router.post("/v1/shoal/prefetch").handler(models.to(this::prefetch));
+        router.post("/v1/shoal/gatekeeper").handler(models.to(this::gatekeeper));
+    }
+
+    private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
+        return bus.ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
+                // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
+                .map(told -> ProxyServer.asksOnly(request.request())
+                        ? new Local.ExpertPredictorReport(
+                                Map.of("paging", told.report().getOrDefault("paging", false)))
+                        : told)
+                .onSuccess(told -> write(request, told));
+    }
+
+    /** The body of a completion or of a chat will do. */
+    private static String text(ObjectNode body) {
+        if (!Fields.isGiven(body.path("messages"))) {
+            return Fields.text(body, "", "prompt");
+        }
+        return Fields.list(body, "messages").stream()
+                .map(message -> message.path("content"))
+                .flatMap(content ->
+                        content.isArray() ? content.valueStream().map(part -> part.path("text")) : Stream.of(content))
+                .filter(JsonNode::isString)
+                .map(JsonNode::asString)
+                .collect(Collectors.joining("\n"));
+    }
+
+    private Future<?> gatekeeper(RoutingContext request, ObjectNode body, ModelCard model) {
+        Integer clusters = Fields.flag(body, "train")
+                ? Fields.whole(body, "clusters", 0, 0, GatekeeperTraining.MOST_CLUSTERS)
+                : null;
+        if (clusters != null && ProxyServer.asksOnly(request.request())) {
+            throw ApiException.of(
+                    403,
+                    "permission_denied",
+                    "only a machine that may coordinate trains the gatekeeper. Run this on the owner's machine");
+        }
+        return bus.ask(Addresses.GATEKEEPER, new Local.AskExpertPredictor(clusters))
+                .onSuccess(told -> write(request, told));
+    }
+
+    private static void write(RoutingContext request, Local.ExpertPredictorReport told) {
+        Replies.write(request, 200, JsonMapper.shared().valueToTree(told.report()));
+    }
+}

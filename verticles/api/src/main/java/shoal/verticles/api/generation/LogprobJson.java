@@ -1,0 +1,32 @@
+package shoal.verticles.api.generation;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import shoal.verticles.api.http.Replies;
+import shoal.verticles.bus.Local;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Writes a token's log probability in the form that OpenAI's chat, its Responses and Ollama share. */
+public final class LogprobJson {
+    private LogprobJson() {}
+
+    /** @param chances the token's own, then those of the likeliest tokens */
+    public static ObjectNode entry(List<Local.Logprob> chances) {
+        ObjectNode token = one(chances.getFirst());
+        token.putArray("top_logprobs")
+                .addAll(chances.stream().skip(1).map(LogprobJson::one).toList());
+        return token;
+    }
+
+    private static ObjectNode one(Local.Logprob chance) {
+        ObjectNode entry = Replies.object()
+                .put("token", new String(chance.bytes(), StandardCharsets.UTF_8))
+                .put("logprob", chance.logProbability());
+        ArrayNode bytes = entry.putArray("bytes");
+        for (byte value : chance.bytes()) {
+            bytes.add(value & 0xFF);
+        }
+        return entry;
+    }
+}

@@ -1,0 +1,299 @@
+package shoal.verticles.api.routing;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClient;
+import io.vertx.core.http.HttpClientRequest;
+import io.vertx.core.http.HttpClientResponse;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.PoolOptions;
+import io.vertx.core.http.RequestOptions;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.UUID;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Peers;
+
+/**
+ * Takes what other machines of the cluster hand on. A job goes to this process's coordinator. An HTTP request goes to its HTTP server, so
+ * that what is checked there is checked for it too. One event loop.
+ */
+public final class ProxyServer {
+    /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */
+    private static final String HEADER = "Shoal-Door";
+
+    /** Marks the request of a member that may not coordinate. A client that sends it itself only gives up rights. */
+    private static final String ASKS_ONLY = "Shoal-Asks-Only";
+
+    private static final int MAX_REQUESTS = 65_536;
+
+    private final Peers endpoint;
+    private final Profile profile;
+    private final @Nullable String key;
+    private final IntSupplier port;
+    private final OwnCoordinator own;
+    private final ApiMetrics metrics;
+    private final HttpClient client;
+    private final String word;
+
+    /**
+     * @param key of the own HTTP server, null for none
+     * @param port of it, once it listens
+     */
+    public ProxyServer(
+            Vertx vertx,
+            Peers endpoint,
+            Profile profile,
+            @Nullable String key,
+            IntSupplier port,
+            OwnCoordinator own,
+            ApiMetrics metrics) {
+        this.own = own;
+        this.metrics = metrics;
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.key = key;
+        this.port = port;
+        // Connections stay open. If one closed with its response, the client would lose the bytes that it has not read
+        // yet.
+        client = vertx.createHttpClient(new PoolOptions().setHttp1MaxSize(MAX_REQUESTS));
+        byte[] random = new byte[16];
+        new SecureRandom().nextBytes(random);
+        word = HexFormat.of().formatHex(random);
+    }
+
+    public void start() {
+        endpoint.onStream(StreamKind.DOOR, this::serve);
+    }
+
+    /** Returns the client of a forwarded request, or null for a request that came here directly. */
+    @Nullable String user(HttpServerRequest request) {
+        String sent = request.getHeader(HEADER);
+        if (sent == null || sent.length() < word.length()) {
+            return null;
+        }
+        boolean known = MessageDigest.isEqual(
+                sent.substring(0, word.length()).getBytes(StandardCharsets.UTF_8),
+                word.getBytes(StandardCharsets.UTF_8));
+        return known ? sent.substring(word.length()).strip() : null;
+    }
+
+    /** Whether the request comes from a member that may not see other people's text. */
+    public static boolean asksOnly(HttpServerRequest request) {
+        return request.headers().contains(ASKS_ONLY);
+    }
+
+    private void serve(FrameStream stream) {
+        Profile.Cluster cluster = profile.cluster();
+        var inner = new Inner(stream);
+        var job = new OwnedElsewhere(stream);
+        stream.onFrame(frame -> {
+            switch (frame) {
+                case Frame.DoorTrace(TraceContext parent) -> inner.trace = parent;
+                case Frame.DoorAsk _, Frame.DoorMessage _
+                when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
+                    stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
+                case Frame.DoorMessage _ -> job.take(frame);
+                case Frame.DoorAsk ask -> {
+                    if (!isTaken(ask)) {
+                        stream.refuse(
+                                ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
+                    } else {
+                        inner.begin(ask);
+                    }
+                }
+                case Frame.Refused _ -> stream.reset();
+                default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door takes requests, not " + frame.type());
+            }
+        });
+    }
+
+    /** A member that lacks the right to ask cannot open this kind of stream. */
+    private boolean isMember(PeerConnection peer) {
+        return peer.isTrusted()
+                && peer.has(Feature.MEMBERS)
+                && peer.cluster().equals(profile.cluster().name());
+    }
+
+    /** Refuses anything that could be read as more than one line of a request. */
+    private static boolean isTaken(Frame.DoorAsk ask) {
+        return (ask.method().equals("GET") || ask.method().equals("POST"))
+                && ask.path().matches("/(v1/|api/|infill|tokenize|detokenize|rerank).*")
+                && ask.path().chars().allMatch(c -> c > ' ' && c < 127)
+                && ask.lastEventId().chars().allMatch(c -> c >= ' ' && c < 127)
+                && ask.user().chars().allMatch(c -> c > ' ' && c < 127);
+    }
+
+    /** The fair queue counts a member as one user, whichever client it names. */
+    private String user(PeerConnection peer, String named) {
+        return peer.isCoordinatorOf(profile.cluster().name())
+                ? named
+                : peer.id().toShortHex();
+    }
+
+    /** One job of a machine that owns its client's answer. */
+    private final class OwnedElsewhere {
+        private final FrameStream stream;
+        private boolean hasBegun;
+        private boolean gone;
+        private @Nullable Attempt attempt;
+
+        OwnedElsewhere(FrameStream stream) {
+            this.stream = stream;
+        }
+
+        /** The first message is the job, and each further one the wish to finish it. */
+        void take(Frame frame) {
+            if (attempt != null) {
+                attempt.finish();
+            } else if (!hasBegun) {
+                hasBegun = true;
+                metrics.begun();
+                stream.onClose(() -> {
+                    gone = true;
+                    metrics.over();
+                    if (attempt != null) {
+                        attempt.stop();
+                    }
+                });
+                endpoint.vertx()
+                        .executeBlocking(
+                                () -> (Local.Job) ProxyMessages.read(
+                                        frame, UUID.randomUUID().toString()),
+                                false)
+                        .onFailure(malformed ->
+                                stream.refuse(ErrorCode.MALFORMED, "that is no job: " + malformed.getMessage()))
+                        .onSuccess(this::start);
+            }
+        }
+
+        private void start(Local.Job job) {
+            if (!gone) {
+                attempt = own.start(
+                        job instanceof Local.StartGeneration text
+                                ? text.by(user(stream.peer(), text.client().user()))
+                                : job,
+                        news -> {
+                            stream.send(ProxyMessages.write(news));
+                            if (OwnCoordinator.isLast(news)) {
+                                stream.end();
+                            }
+                        });
+            }
+        }
+    }
+
+    /** One request to the own HTTP server. */
+    private final class Inner {
+        private final FrameStream stream;
+        private @Nullable HttpClientRequest request;
+        private @Nullable TraceContext trace;
+        private boolean gone;
+        private boolean over;
+
+        Inner(FrameStream stream) {
+            this.stream = stream;
+        }
+
+        void begin(Frame.DoorAsk ask) {
+            stream.onClose(() -> {
+                gone = true;
+                HttpClientRequest open = request;
+                if (open != null && !over) {
+                    open.reset();
+                }
+            });
+            var options = new RequestOptions()
+                    .setHost(host())
+                    .setPort(port.getAsInt())
+                    .setMethod(HttpMethod.valueOf(ask.method()))
+                    .setURI(ask.path())
+                    .putHeader(HEADER, word + " " + user(stream.peer(), ask.user()));
+            if (!stream.peer().right().includes(Right.COORDINATE)) {
+                options.putHeader(ASKS_ONLY, "1");
+            }
+            if (profile.api().isLoopback()) {
+                options.putHeader("Host", "localhost");
+            }
+            if (key != null) {
+                options.putHeader("Authorization", "Bearer " + key);
+            }
+            if (!ask.lastEventId().isEmpty()) {
+                options.putHeader("Last-Event-ID", ask.lastEventId());
+            }
+            if (trace != null) {
+                options.putHeader(TraceContext.HEADER, trace.traceparent());
+            }
+            byte[] body = Frame.copy(ask.body());
+            if (body.length > 0) {
+                options.putHeader("Content-Type", "application/json");
+            }
+            client.request(options)
+                    .onSuccess(open -> {
+                        request = open;
+                        if (gone) {
+                            open.reset();
+                        }
+                    })
+                    .compose(open -> open.send(Buffer.buffer(body)))
+                    .onFailure(failure -> refuse(String.valueOf(failure.getMessage())))
+                    .onSuccess(this::answer);
+        }
+
+        private String host() {
+            return switch (profile.api().host()) {
+                case "0.0.0.0" -> "127.0.0.1";
+                case "::" -> "::1";
+                default -> profile.api().host();
+            };
+        }
+
+        private void answer(HttpClientResponse response) {
+            String type = response.getHeader("Content-Type");
+            stream.send(new Frame.DoorHead(response.statusCode(), type == null ? "" : type));
+            stream.onDrain(response::resume); // The handler must be there before the stream can fill.
+            response.handler(bytes -> {
+                for (int at = 0; at < bytes.length(); at += Frame.DoorBytes.MAX_BYTES) {
+                    int end = Math.min(bytes.length(), at + Frame.DoorBytes.MAX_BYTES);
+                    stream.send(new Frame.DoorBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
+                }
+                if (stream.isFull()) {
+                    response.pause();
+                }
+            });
+            response.exceptionHandler(failure -> {
+                if (!gone && !over) {
+                    over = true;
+                    stream.reset();
+                }
+            });
+            response.endHandler(_ -> {
+                over = true;
+                stream.end();
+            });
+        }
+
+        private void refuse(String why) {
+            if (!gone) {
+                over = true;
+                stream.refuse(ErrorCode.LOST, why);
+            }
+        }
+    }
+}

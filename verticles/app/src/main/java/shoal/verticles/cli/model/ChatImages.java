@@ -1,0 +1,160 @@
+package shoal.verticles.cli.model;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.text.PictureMarks;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.PictureFeed;
+import shoal.bridge.vision.PictureInput;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.Projector;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.LinkText;
+import shoal.codec.base.MalformedException;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.config.Home;
+import shoal.verticles.image.ImageFile;
+
+/** The pictures of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
+final class ChatImages {
+    interface Finder {
+        @Nullable Path projector() throws IOException;
+    }
+
+    private final Finder finder;
+    private final PictureInput input;
+    private final int threads;
+    private final int maxTokens;
+    private final PictureMarks marks = new PictureMarks();
+    private final List<Picture> pictures = new ArrayList<>();
+    private final List<String> names = new ArrayList<>();
+    private final Map<Picture, float[]> vectors = new HashMap<>();
+    private @Nullable Path projectorFile;
+    private boolean looked;
+
+    /** The marks that go before the next message. */
+    private String pending = "";
+
+    ChatImages(Finder finder, PictureInput input, int threads, int maxTokens) {
+        this.finder = finder;
+        this.input = input;
+        this.threads = threads;
+        this.maxTokens = maxTokens;
+    }
+
+    /** Looks for the projector, once. */
+    @Nullable Path projector() throws IOException {
+        if (!looked) {
+            looked = true;
+            projectorFile = finder.projector();
+            if (projectorFile != null) {
+                try (ModelFile file = ModelFile.open(projectorFile)) {
+                    if (ProjectorConfig.of(file.header()).hasAudio()) {
+                        System.err.println(
+                                ErrorLine.printable(projectorFile.getFileName() + ": " + ProjectorConfig.AUDIO_NOTE));
+                    }
+                }
+            }
+        }
+        return projectorFile;
+    }
+
+    /** Encodes a picture for the next message. @param room the context length */
+    void add(String typed, int room, BooleanSupplier cancelled) throws IOException {
+        Path path = path(typed);
+        Path found = projector();
+        if (found == null) {
+            throw new MalformedException(input.whyBlind("put that file beside the model, or name it with --mmproj"));
+        }
+        String name = ErrorLine.printable(String.valueOf(path.getFileName()));
+        try (ModelFile weights = ModelFile.open(found);
+                var projector = new Projector(weights, threads)) {
+            ImageFile.requireBytes(Files.size(path));
+            var file = new ImageFile(Files.readAllBytes(path));
+            Picture picture = file.seenBy(projector.config(), maxTokens);
+            if (picture.grid().tokens() >= room) {
+                throw new MalformedException("it takes " + picture.grid().tokens()
+                        + " tokens, but the context length is " + room + "; pass a lower --picture-tokens");
+            }
+            System.err.println("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
+                    + picture.grid().tokens() + " tokens; it goes with your next message)");
+            vectors.computeIfAbsent(
+                    picture,
+                    _ -> projector.encode(projector.config().resize(file.decode(), picture.grid()), cancelled));
+            pending += marks.of(pictures.size());
+            pictures.add(picture);
+            names.add(name);
+        } catch (MalformedException refused) {
+            throw LocalModel.inFile(path, refused);
+        }
+    }
+
+    /** A file that is dragged into a terminal comes in quotes, with escaped blanks, or as a URL. */
+    private static Path path(String typed) throws IOException {
+        String bare = typed.replaceFirst("^[\"'‘“](.*)[\"'’”]$", "$1");
+        for (String form : List.of(
+                typed,
+                bare,
+                bare.replaceAll("\\\\(.)", "$1"),
+                LinkText.decode(bare.replaceFirst("^file://(/(?=\\w:))?", "")))) {
+            if (new File(Home.ofUser().expand(form)).isFile()) {
+                return Home.path(form);
+            }
+        }
+        throw new IOException((typed.isEmpty() ? "no file is named" : bare + " is no file")
+                + "; write /image FILE, and your question in the next line");
+    }
+
+    /** Puts the pictures that were added since the last message before this one. */
+    String attachTo(String message) {
+        String whole = pending + message;
+        pending = "";
+        return whole;
+    }
+
+    /** Returns whether any picture waited for a message. */
+    boolean dropPending() {
+        return !attachTo("").isEmpty();
+    }
+
+    PicturePrompt prompt(ChatFormat format, List<?> messages, Tokenizer tokenizer) {
+        return PicturePrompt.of(
+                format.prompt(messages, null, ToolChoice.AUTO, Map.of(), marks), pictures, input, tokenizer);
+    }
+
+    /** Null for a prompt without pictures. */
+    @Nullable PictureFeed feed(PicturePrompt prompt) {
+        return prompt.spans().isEmpty()
+                ? null
+                : new PictureFeed(prompt, picture -> Objects.requireNonNull(vectors.get(picture)));
+    }
+
+    /** A message with the names of its pictures in place of their marks. */
+    String shown(String message) {
+        String shown = message;
+        for (int i = 0; i < names.size(); i++) {
+            shown = shown.replace(marks.of(i), "[" + names.get(i) + "] ");
+        }
+        return shown;
+    }
+
+    void clear() {
+        pending = "";
+        pictures.clear();
+        names.clear();
+        vectors.clear();
+    }
+}

@@ -1,0 +1,292 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Endpoint;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.Cluster;
+import shoal.verticles.config.Home;
+import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
+import shoal.verticles.lan.Namespaces;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.path.UdpPath;
+import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.quic.Crowd;
+import shoal.verticles.quic.QuicEndpoint;
+
+/** What a running {@code up} lets strangers do. Ann owns the swarm; Bob has another home, as another account or machine would. */
+final class OpenPortsIT {
+    private static final Duration BOUND = Duration.ofMinutes(2);
+    private static final int STRANGERS = 2000;
+    private static final int PLACES = 128;
+    private static final long GROWTH_BYTES = 64_000_000;
+
+    @TempDir
+    private static Path directory;
+
+    private static Program program;
+    private static Program.Running up;
+    private static Endpoint door;
+    private static Vertx vertx;
+
+    @BeforeAll
+    static void begin() throws IOException {
+        program = new Program(directory);
+        vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
+        up = as("ann")
+                .start(
+                        "up",
+                        "up",
+                        Program.MODEL.toString(),
+                        "--port",
+                        "0",
+                        "--listen-addr",
+                        "127.0.0.1",
+                        "--set",
+                        "coordinator.warmUpSeconds=0");
+        door = Endpoint.parse(up.awaitLine("listens on ").replaceFirst(".* on (.*)\\.", "$1"));
+        up.awaitLine("ready on ");
+    }
+
+    @AfterAll
+    static void end() {
+        program.close();
+        vertx.close().await();
+    }
+
+    private static Path home(String user) throws IOException {
+        return Files.createDirectories(directory.resolve("homes").resolve(user));
+    }
+
+    private static Program as(String user) throws IOException {
+        program.environment("HOME", home(user).toString());
+        return program;
+    }
+
+    private static Program.Running fetch(String user, Endpoint from) throws IOException {
+        return as(user).run(
+                        user,
+                        "fetch",
+                        Program.MODEL.getFileName().toString(),
+                        "--from",
+                        from.toString(),
+                        "--out",
+                        "got",
+                        "--stall-seconds",
+                        "20");
+    }
+
+    private static QuicEndpoint open(String user, Identity key, String cluster, @Nullable Admission admission)
+            throws IOException {
+        var local = new LocalSecret(new Home(home(user)), home(user));
+        var settings = new QuicEndpoint.Settings(
+                null, List.of(), Role.CLIENT, cluster, null, "a test", QuicEndpoint.PROTOCOL, admission, local);
+        return QuicEndpoint.open(vertx, key, settings).await();
+    }
+
+    @Test
+    void throughAForwarderOnlyTheOwnersUserFetchesTheModel() throws Exception {
+        try (var forwarder = new UdpPath(door, UdpPath.Conditions.of(0, 0), 1)) {
+            Program.Running stranger = fetch("bob", forwarder.entrance());
+            assertNotEquals(0, stranger.awaitExit(), stranger::said);
+            assertTrue(stranger.said().contains("takes members only"), stranger::said);
+            try (Stream<Path> files = Files.walk(stranger.home)) {
+                assertEquals(
+                        List.of(),
+                        files.filter(file -> file.toString().contains(".gguf")).toList());
+            }
+            Program.Running owner = fetch("ann", forwarder.entrance());
+            assertEquals(0, owner.awaitExit(), owner::said);
+            assertEquals(
+                    -1, Files.mismatch(Program.MODEL, owner.home.resolve("got").resolve(Program.MODEL.getFileName())));
+        }
+    }
+
+    @Test
+    void aNodeWithAProfileJoinsAsItIsAndIsNoWayIn() throws Exception {
+        Program.Running node = as("ann").role("node", "node", "--bootstrap", door.toString());
+        try (var api = new Streams(JoinIT.api(up), 5)) {
+            Endpoint address = node.awaitReady();
+            String id = node.awaitEvent("ready").path("id").asString();
+            api.awaitSwarm(swarm -> List.of("standby", "serving").contains(Streams.state(swarm, id)));
+
+            Program.Running stranger = as("bob").run("bob", "pause", "--at", address.toString());
+            assertNotEquals(0, stranger.awaitExit(), stranger::said);
+            assertTrue(stranger.said().contains("secret is missing"), stranger::said);
+            Program.Running owner = as("ann").run("ann", "resume", "--at", address.toString());
+            assertEquals(0, owner.awaitExit(), owner::said);
+        } finally {
+            node.kill();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void theBusTakesNobodyWithoutTheLocalSecret() throws IOException {
+        QuicEndpoint owner = open("ann", Identity.create(), "shoal", null);
+        List<Endpoint> members = owner.connect(door).await().welcome().busMembers();
+        owner.close().await();
+        assertFalse(members.isEmpty());
+        var settings = new Cluster.Settings(Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
+        assertThrows(
+                IllegalStateException.class,
+                () -> Cluster.join(new VertxOptions(), settings).await().leave().await());
+    }
+
+    /** The strangers have the member's address. Half of them send all that they can; the others are idle, with or without a hello. */
+    @Test
+    @Tag("slow")
+    void twoThousandStrangersTakeLittleAndKeepNoMemberOut() throws Exception {
+        assumeTrue(Files.exists(Path.of("/proc/self/status")), "it needs Linux");
+        List<Crowd.Manner> manners =
+                List.of(Crowd.Manner.SILENT, Crowd.Manner.SENDING, Crowd.Manner.GUEST, Crowd.Manner.SENDING);
+        int linesBefore = up.errors().size();
+        long begin = System.nanoTime();
+        long before = residentBytes("VmRSS");
+        Files.writeString(Path.of("/proc/" + up.process.pid() + "/clear_refs"), "5"); // resets the peak
+        try (var crowd = new Crowd("127.0.0.1", door.port())) {
+            crowd.come(STRANGERS, number -> manners.get(number % manners.size()))
+                    .join();
+
+            Path store = directory.resolve("member");
+            Identity key = SwarmBook.machineKey(store);
+            InvitationCode code = InvitationCode.parse(JoinIT.code(up.awaitLine("sh1-")));
+            QuicEndpoint guest = open("bob", key, "", null);
+            PeerConnection owner = guest.connectAsGuest(door).await();
+            var wish = new Frame.Redeem(code.ticket(), "bob", 0, false, List.of());
+            var book = SwarmBook.admitted(store, owner.id(), (Frame.Admitted)
+                    owner.ask(StreamKind.MEMBERS, wish, BOUND).await());
+            guest.close().await();
+            QuicEndpoint member = open("bob", key, "", book.admission(key.nodeId()));
+            assertEquals(Right.COORDINATE, member.connect(door).await().right());
+            member.close().await();
+
+            long growth = residentBytes("VmHWM") - before;
+            assertTrue(growth < GROWTH_BYTES, "the owner's memory grew by " + growth + " bytes");
+            long held = strangersHeld();
+            assertTrue(held <= PLACES, "the owner holds " + held + " strangers");
+        }
+        List<String> lines = up.errors().stream().skip(linesBefore).toList();
+        assertTrue(
+                lines.size() <= 2 + Duration.ofNanos(System.nanoTime() - begin).toMinutes(), lines::toString);
+    }
+
+    /** By the owner's heap. The crowd's own count is too high, since QUIC sends a close only once. */
+    private static long strangersHeld() throws Exception {
+        Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
+        Process histogram = new ProcessBuilder(jcmd.toString(), "" + up.process.pid(), "GC.class_histogram")
+                .redirectErrorStream(true)
+                .start();
+        List<String> classes = histogram.inputReader().lines().toList();
+        assertTrue(classes.stream().anyMatch(line -> line.endsWith(".quic.Strangers")), classes::toString);
+        return classes.stream()
+                .filter(line -> line.endsWith(".quic.Strangers$Stranger"))
+                .mapToLong(line -> Long.parseLong(line.strip().split(" +")[1]))
+                .sum();
+    }
+
+    private static long residentBytes(String field) throws IOException {
+        return Files.readAllLines(Path.of("/proc/" + up.process.pid() + "/status")).stream()
+                .filter(line -> line.startsWith(field))
+                .mapToLong(line -> 1024 * Long.parseLong(line.replaceAll("\\D", "")))
+                .sum();
+    }
+
+    /** In a network of its own, with a cable to nowhere, so that it listens as it would at home. */
+    @Test
+    @Tag("slow")
+    void theManualListsEverySocket() throws Exception {
+        assumeTrue(
+                Namespaces.succeeds("unshare -n ip link set lo up"),
+                "network namespaces need Linux, root and iproute2");
+        String script = """
+                ip link set lo up
+                ip link add name lan type veth peer name nowhere
+                ip address add 192.168.77.2/24 brd + dev lan
+                ip link set dev lan up
+                ip link set dev nowhere up
+                exec "$@"
+                """;
+        var command = new ArrayList<>(List.of("unshare", "-n", "sh", "-ec", script, "sh"));
+        command.addAll(Program.command("up", Program.MODEL.toString()));
+        Program.Running home = as("ann").launch("home", command);
+        try {
+            home.awaitLine("ready on ");
+            Map<String, Integer> least = new TreeMap<>();
+            var unbounded = new ArrayList<String>();
+            for (String[] row : table()) {
+                String kind = String.join(", ", row[1], row[2], row[3]);
+                least.merge(kind, Integer.parseInt(row[4].replace(" or more", "")), Integer::sum);
+                if (row[4].endsWith(" or more")) {
+                    unbounded.add(kind);
+                }
+            }
+            // mDNS starts beside the roles.
+            long until = System.nanoTime() + BOUND.toNanos();
+            Map<String, Integer> open;
+            do {
+                open = new TreeMap<>();
+                for (ListeningSockets.Socket socket : ListeningSockets.of(home.process.pid())) {
+                    open.merge(kind(socket), 1, Integer::sum);
+                }
+                for (String kind : unbounded) {
+                    open.put(kind, Math.min(open.getOrDefault(kind, 0), least.get(kind)));
+                }
+            } while (!open.equals(least) && System.nanoTime() < until && !home.process.waitFor(Duration.ofMillis(200)));
+            assertEquals(least, open);
+        } finally {
+            home.kill();
+        }
+    }
+
+    /** The cells of the rows below the heading. */
+    private static List<String[]> table() throws IOException {
+        return Files.readAllLines(Program.REPOSITORY.resolve("docs/SECURITY.md")).stream()
+                .dropWhile(line -> !line.equals("## What `up` opens"))
+                .dropWhile(line -> !line.startsWith("|---"))
+                .skip(1)
+                .takeWhile(line -> line.startsWith("|"))
+                .map(line -> line.split(" ?\\| "))
+                .toList();
+    }
+
+    /** In the table's words. A port from 32768 on is the system's choice, but for the usual one. */
+    private static String kind(ListeningSockets.Socket socket) {
+        int number = socket.port();
+        String port = number >= 5701 && number < 5901
+                ? "5701 and up"
+                : number >= 32768 && number != 51820 ? "any" : "" + number;
+        String scope = socket.host().isAnyLocalAddress()
+                ? "all addresses"
+                : socket.host().isLoopbackAddress() ? "loopback" : "the local network";
+        return String.join(", ", socket.protocol(), port, scope);
+    }
+}

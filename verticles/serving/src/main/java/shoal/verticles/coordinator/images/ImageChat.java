@@ -1,0 +1,159 @@
+package shoal.verticles.coordinator.images;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.text.PictureMarks;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.Pixels;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.MalformedException;
+import shoal.codec.command.CommandException;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.image.ImageAddresses;
+import shoal.verticles.image.ImageFile;
+
+/** A conversation whose {@code image_url} parts are replaced by marks, and the files of these pictures, not decoded yet. Blocking. */
+public final class ImageChat {
+    private static final int MAX_PICTURES = 256;
+    private static final String PART = "image_url";
+
+    private final Model model;
+    private final @Nullable ProjectorConfig projector;
+    private final Map<Picture, String> damaged;
+    private final int maxTokens;
+    private final ImageAddresses addresses;
+    private final PictureMarks marks = new PictureMarks();
+    private final List<Picture> pictures = new ArrayList<>();
+    private final Map<Picture, ImageFile> files = new HashMap<>();
+    private final List<Local.Warning> warnings = new ArrayList<>();
+    private final Local.Prompt.Chat marked;
+    private final PicturePrompt prompt;
+
+    /**
+     * @param damaged the pictures whose headers were good and whose pixels were not, each with the reason; shared by all threads
+     * @throws CommandException for a picture that cannot be taken
+     */
+    ImageChat(
+            Local.Prompt.Chat chat,
+            Model model,
+            @Nullable ProjectorConfig projector,
+            Profile profile,
+            Map<Picture, String> damaged) {
+        this.damaged = damaged;
+        this.model = model;
+        this.projector = projector;
+        maxTokens = profile.coordinator().pictureTokens();
+        addresses = new ImageAddresses(profile.api().allowedPictureOrigins());
+        int newest = chat.newest();
+        marked = chat.with(IntStream.range(0, chat.messages().size())
+                .mapToObj(at -> marked(chat.messages().get(at), at < newest))
+                .toList());
+        prompt = prompt(marked);
+    }
+
+    public static boolean hasPictures(Local.Prompt prompt) {
+        return prompt instanceof Local.Prompt.Chat chat
+                && chat.messages().stream().anyMatch(ImageChat::hasPicture);
+    }
+
+    private static boolean hasPicture(Object message) {
+        return message instanceof Map<?, ?> fields
+                && fields.get("content") instanceof List<?> parts
+                && parts.stream().anyMatch(part -> part instanceof Map<?, ?> each && PART.equals(each.get("type")));
+    }
+
+    public PicturePrompt prompt() {
+        return prompt;
+    }
+
+    /** @param part of {@link #marked()} */
+    public PicturePrompt prompt(Local.Prompt.Chat part) {
+        return PicturePrompt.of(model.encode(part, marks), pictures, model.pictures(), model.tokenizer());
+    }
+
+    public Local.Prompt.Chat marked() {
+        return marked;
+    }
+
+    /** One for each picture that a note stands for. */
+    public List<Local.Warning> warnings() {
+        return warnings;
+    }
+
+    /** Decodes and resizes one of the prompt's pictures. */
+    Pixels pixels(Picture picture) {
+        try {
+            return Objects.requireNonNull(projector)
+                    .resize(Objects.requireNonNull(files.get(picture)).decode(), picture.grid());
+        } catch (MalformedException damage) {
+            damaged.put(picture, String.valueOf(damage.getMessage()));
+            throw refusal(pictures.indexOf(picture), damage);
+        }
+    }
+
+    /** Texts are joined by a line break, and nothing stands around a picture, as in the models' own templates. */
+    private Object marked(Object message, boolean isOld) {
+        if (!hasPicture(message)) {
+            return message;
+        }
+        var fields = new LinkedHashMap<Object, @Nullable Object>((Map<?, ?>) message);
+        var content = new StringBuilder();
+        boolean afterText = false;
+        for (Object each : (List<?>) Objects.requireNonNull(fields.get("content"))) {
+            Map<?, ?> part = (Map<?, ?>) each;
+            boolean isText = !PART.equals(part.get("type"));
+            content.append(isText && afterText ? "\n" : "");
+            content.append(
+                    isText
+                            ? part.get("text")
+                            : mark(String.valueOf(part.get(PART)), isOld || "tool".equals(fields.get("role"))));
+            afterText = isText;
+        }
+        fields.put("content", content.toString());
+        return fields;
+    }
+
+    /** A client cannot take a picture back out of its history or of a tool's result, so the model is told why it is missing. */
+    private String mark(String url, boolean mayBeNoted) {
+        try {
+            if (projector == null) {
+                throw new MalformedException(
+                        mayBeNoted
+                                ? "this model reads only text"
+                                : model.pictures()
+                                        .whyBlind(
+                                                "put that file beside the model or into the seed directory, or name it with --mmproj"));
+            }
+            if (pictures.size() == MAX_PICTURES) {
+                throw new MalformedException("a request may have " + MAX_PICTURES + " pictures; leave older ones out");
+            }
+            var file = new ImageFile(addresses.read(url));
+            Picture picture = file.seenBy(projector, maxTokens);
+            if (damaged.get(picture) instanceof String damage) {
+                throw new MalformedException(damage);
+            }
+            pictures.add(picture);
+            files.put(picture, file);
+            return marks.of(pictures.size() - 1);
+        } catch (MalformedException refused) {
+            if (mayBeNoted) {
+                warnings.add(Local.Warning.unreadable("a note stands for a picture: " + refused.getMessage()));
+                return "[A picture is left out: " + refused.getMessage() + ".]";
+            }
+            throw refusal(pictures.size(), refused);
+        }
+    }
+
+    private static CommandException refusal(int index, MalformedException cause) {
+        return new CommandException("picture " + (index + 1) + ": " + cause.getMessage());
+    }
+}

@@ -1,0 +1,143 @@
+package shoal.verticles.coordinator.images;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.PictureFeed;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.Pixels;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.Contact;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Frame;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.peer.Peers;
+
+/** Brings the pictures of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
+public final class Images {
+    private static final int READERS = 4;
+    private static final int MAX_DAMAGED = 1024;
+    private static final long MAX_CACHE_BYTES = 2L << 30;
+
+    private final Vertx vertx;
+    private final Peers endpoint;
+    private final Profile profile;
+    private final ProjectorFinder finder;
+    private final Supplier<@Nullable Pipeline> pipeline;
+    private final VectorCache cache =
+            new VectorCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
+    private final WorkerExecutor readers;
+
+    /** Damage shows only when a picture is decoded. Its client will send it again as history, where a note must stand for it. */
+    private final Map<Picture, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<Picture, String> eldest) {
+            return size() > MAX_DAMAGED;
+        }
+    });
+
+    /** It has one thread, because a decoded photo can take half a gigabyte. */
+    private final WorkerExecutor decoder;
+
+    /** The node encodes one picture at a time. */
+    private Future<?> lastEncoding = Future.succeededFuture();
+
+    /**
+     * The pictures of one request.
+     *
+     * @param decoded fails if a file is damaged
+     * @param release is to run once, when the request is over
+     */
+    public record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
+
+    public Images(
+            Vertx vertx,
+            Peers endpoint,
+            Profile profile,
+            ProjectorFinder finder,
+            Supplier<@Nullable Pipeline> pipeline) {
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.finder = finder;
+        this.pipeline = pipeline;
+        profile.api().allowedPictureOrigins(); // A wrong entry is refused at the start.
+        readers = vertx.createSharedWorkerExecutor("picture-reader", READERS);
+        decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
+    }
+
+    /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
+    public Future<ImageChat> read(Model model, Local.Prompt chat) {
+        return (model.pictures().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
+            ProjectorFinder.Found projector = finder.found();
+            return readers.executeBlocking(
+                    () -> new ImageChat(
+                            (Local.Prompt.Chat) chat,
+                            model,
+                            projector == null ? null : projector.config(),
+                            profile,
+                            damaged),
+                    false);
+        });
+    }
+
+    /** Starts on the pictures whose vectors are not here; null if there is no room for them now. */
+    public @Nullable Held hold(ImageChat chat) {
+        ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
+        ProjectorConfig config = projector.config();
+        PicturePrompt prompt = chat.prompt();
+        long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
+        Map<Picture, VectorCache.Entry> entries =
+                cache.hold(prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
+        if (entries == null) {
+            return null;
+        }
+        var decoded = new ArrayList<Future<Void>>();
+        var vectors = new HashMap<Picture, Future<float[]>>();
+        entries.forEach((picture, entry) -> {
+            if (entry.decoded == null) {
+                entry.decoded = decoder.executeBlocking(() -> chat.pixels(picture), false)
+                        .onSuccess(pixels -> encode(projector, picture, pixels, entry))
+                        .onFailure(entry.vectors::fail)
+                        .mapEmpty();
+            }
+            decoded.add(entry.decoded);
+            vectors.put(picture, entry.vectors.future());
+        });
+        return new Held(
+                Future.all(decoded),
+                Future.all(List.copyOf(vectors.values()))
+                        .map(_ -> new PictureFeed(
+                                prompt,
+                                picture -> Objects.requireNonNull(vectors.get(picture))
+                                        .result())),
+                () -> entries.values().forEach(VectorCache.Entry::release));
+    }
+
+    private void encode(ProjectorFinder.Found projector, Picture picture, Pixels pixels, VectorCache.Entry entry) {
+        var frame = new Frame.EncodePicture(
+                projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
+        int values = picture.grid().tokens() * projector.config().vectorWidth();
+        lastEncoding = lastEncoding
+                .transform(_ -> new RemoteEncoding(endpoint, this::firstNode, frame, values).run(vertx, entry::isHeld))
+                .onComplete(entry.vectors);
+    }
+
+    private @Nullable Contact firstNode() {
+        Pipeline now = pipeline.get();
+        return now == null ? null : now.hops().getFirst().node();
+    }
+}

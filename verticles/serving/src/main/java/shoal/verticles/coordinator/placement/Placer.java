@@ -1,0 +1,522 @@
+package shoal.verticles.coordinator.placement;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalDouble;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.bridge.generate.ContextMemory;
+import shoal.bridge.kernel.CacheType;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertShare;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.LikeSpeeds;
+import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MixturePlanner;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Moving;
+import shoal.codec.pipeline.Pace;
+import shoal.codec.pipeline.Placement;
+import shoal.codec.pipeline.PlacementPlan;
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.PlanReport;
+import shoal.codec.pipeline.Privacy;
+import shoal.codec.pipeline.SpeedWindow;
+import shoal.codec.pipeline.Way;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.RoundTrips;
+
+/** Weighs nodes by what was measured of them and of the ways between them, and has layers placed. One event loop. */
+public final class Placer {
+    private static final Logger LOG = LoggerFactory.getLogger(Placer.class);
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final int MAX_PAIRWISE = 16;
+
+    /** Until then a node's own figures are of the time since. */
+    private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
+
+    /** A machine that is busy answers late: shorter round trips are taken for those of a local network. */
+    private static final long LOCAL_ROUND_TRIP_NANOS = 2 * LinkTimes.FAR_NANOS;
+
+    private final Vertx vertx;
+    private final Peers endpoint;
+    private final Commands commands;
+    private final Profile profile;
+    private final Set<NodeId> privateNodes;
+    private final RoundTripBook roundTrips = new RoundTripBook();
+
+    /** Since when nodes are known to compute much slower than they were measured. */
+    private final Map<NodeId, Long> slowSince = new HashMap<>();
+
+    public Placer(Vertx vertx, Peers endpoint, Commands commands, Profile profile) {
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.commands = commands;
+        this.profile = profile;
+        privateNodes = profile.coordinator().privateNodeIds();
+    }
+
+    /**
+     * A plan, and what it was made from.
+     *
+     * @param model whose shards the plan's placement is about; of an unsplit model, cut as the plan says
+     * @param placement for each of the model's shards its nodes
+     * @param parts of the model as they were planned: its shards, or its layers
+     * @param mixture null for a dense model, and for a split one
+     */
+    public record Planned(
+            Model model,
+            Placement placement,
+            List<LayerRange> parts,
+            PlacementPlanner.Question question,
+            PlacementPlan plan,
+            MixturePlanner.@Nullable Choice mixture) {
+        /** Returns the node that computes each of the model's shards. */
+        public List<NodeId> computing() {
+            return placement.nodesByShard().stream().map(List::getFirst).toList();
+        }
+
+        /** Returns a plan that is clearly better than the present pipeline, or null. */
+        private @Nullable PlacementPlan betterThan(Way now) {
+            var byPart = new ArrayList<List<NodeId>>();
+            for (LayerRange part : parts) {
+                IntStream.range(0, now.cut().size())
+                        .filter(stage -> now.cut().get(stage).contains(part))
+                        .forEach(stage -> byPart.add(List.of(now.nodes().get(stage))));
+            }
+            if (byPart.size() != parts.size()) {
+                return null;
+            }
+            var standing = new Placement(byPart);
+            boolean isDue = mixture != null
+                    && (shares().isEmpty()
+                            ? Moving.endsPaging(question, plan, standing)
+                            : !Set.copyOf(now.nodes()).equals(Set.copyOf(computing())));
+            return isDue ? plan : Moving.choose(question, plan, standing);
+        }
+
+        /** The experts that each node keeps; empty unless the model is placed by experts. */
+        public Map<NodeId, ExpertShare> shares() {
+            return mixture == null ? Map.of() : mixture.chosen().shares();
+        }
+    }
+
+    /**
+     * The result of a search for a better placement.
+     *
+     * @param better null if the layers stay
+     * @param searchNanos what the search took, without the wait for other machines
+     * @param shares as {@link Planned#shares}, whether the layers move or stay
+     */
+    public record Improvement(@Nullable Planned better, long searchNanos, Map<NodeId, ExpertShare> shares) {}
+
+    /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
+    public Future<Improvement> improve(Model model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
+        List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
+        return measureWays(all).compose(_ -> {
+            LinkTimes links = links();
+            // A node whose distance is unknown would pass for a local one.
+            List<Result.Capabilities> measured = all.stream()
+                    .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
+                    .toList();
+            return vertx.executeBlocking(
+                    () -> {
+                        long began = System.nanoTime();
+                        Planned best = compute(
+                                model,
+                                measured,
+                                links,
+                                sequences,
+                                false,
+                                false,
+                                now.nodes().stream().distinct().count() == 1
+                                        ? now.nodes().getFirst()
+                                        : null);
+                        PlacementPlan chosen = best.betterThan(now);
+                        Planned better = chosen == null
+                                ? null
+                                : cut(model, best.parts(), best.question(), chosen, best.mixture());
+                        return new Improvement(better, System.nanoTime() - began, best.shares());
+                    },
+                    false);
+        });
+    }
+
+    /**
+     * Measures what is not known yet and plans.
+     *
+     * @param sequences how many are under way at once
+     * @param keep whether what nodes have loaded comes before speed
+     * @param explain whether it is told what each node is worth
+     * @return fails with {@link PlacementPlanner.NoPlacementException}
+     */
+    public Future<Planned> plan(
+            Model model, Collection<Result.Capabilities> nodes, int sequences, boolean keep, boolean explain) {
+        List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
+        Future<?> measured = keep ? Future.succeededFuture() : measureWays(all);
+        return measured.compose(_ -> {
+            Map<Set<NodeId>, Long> known = roundTrips.all();
+            return vertx.executeBlocking(
+                    () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
+        });
+    }
+
+    /**
+     * Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide.
+     *
+     * @param trunk the node that runs all layers now, or null
+     */
+    private Planned compute(
+            Model model,
+            List<Result.Capabilities> nodes,
+            LinkTimes links,
+            int sequences,
+            boolean keep,
+            boolean explain,
+            @Nullable NodeId trunk) {
+        // After a loss the same cut comes first: no node reloads layers for it.
+        List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
+                ? List.of(model.shardParts(), model.finestParts())
+                : List.of(model.finestParts());
+        Map<NodeId, Result.Paging> paging = new HashMap<>();
+        nodes.stream().filter(node -> node.paging() != null).forEach(node -> paging.put(node.node(), node.paging()));
+        PlacementPlanner.NoPlacementException refusal = null;
+        for (boolean withContext : new boolean[] {true, false}) {
+            for (List<LayerWeights.Part> parts : choices) {
+                List<LayerRange> ranges =
+                        parts.stream().map(LayerWeights.Part::layers).toList();
+                var question = new PlacementPlanner.Question(
+                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                        candidates(model, parts, nodes),
+                        endpoint.nodeId(),
+                        links,
+                        sequences,
+                        keep,
+                        withContext
+                                ? memory(model, profile)
+                                        .cuts(ranges, profile.compute().contextLength())
+                                : CutCosts.NONE,
+                        privacy(model, ranges, profile));
+                MixturePlanner.Choice mixture = model.experts().isEmpty()
+                        ? null
+                        : new MixturePlanner(question, new MixturePlanner.Mixture(model.experts(), parts), paging)
+                                .choose(profile.coordinator().placeBy(), trunk);
+                PlacementPlanner.Question asked =
+                        mixture == null ? question : mixture.chosen().question();
+                try {
+                    return cut(
+                            model,
+                            ranges,
+                            asked,
+                            explain
+                                    ? PlacementPlanner.explain(asked)
+                                    : mixture == null
+                                            ? PlacementPlanner.place(asked)
+                                            : mixture.chosen().plan(),
+                            mixture);
+                } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
+                    refusal = tooLittleMemory;
+                }
+            }
+        }
+        throw explained(model, nodes, Objects.requireNonNull(refusal));
+    }
+
+    /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
+    private PlacementPlanner.NoPlacementException explained(
+            Model model, List<Result.Capabilities> nodes, PlacementPlanner.NoPlacementException refusal) {
+        ModelParts parts = parts(model);
+        long all = parts.bytes().stream().mapToLong(Long::longValue).sum();
+        long here = nodes.stream().mapToLong(node -> memoryFor(model, node)).sum();
+        List<Result.Capabilities> own = nodes.stream()
+                .filter(node -> privateNodes.contains(node.node()))
+                .toList();
+        long ownHere = own.stream().mapToLong(node -> memoryFor(model, node)).sum();
+        long secret =
+                parts.privacy().parts().stream().mapToLong(parts.bytes()::get).sum();
+        String why;
+        if (!privateNodes.isEmpty() && own.isEmpty()) {
+            why =
+                    "no node of coordinator.privateNodes is here, and only they may have the first and the last layers. Start one of them.";
+        } else if (secret > ownHere) {
+            why = String.format(
+                    Locale.ROOT,
+                    "%s must stay on the nodes of coordinator.privateNodes and need %,d bytes; these have %,d. Add a private node, or take a smaller model.",
+                    secret == all
+                            ? "all layers of this model see token ids or choose tokens, so they"
+                            : "the layers that see token ids or choose tokens",
+                    secret,
+                    ownHere);
+        } else if (model.isUnsplit()
+                && !nodes.isEmpty()
+                && nodes.stream().allMatch(node -> node.pinnedShard() == null)) {
+            why = String.format(
+                    Locale.ROOT,
+                    "the nodes have too little memory: the model needs %,d bytes, in whole layers, and the %d node(s) here have %,d. It is served as soon as enough machines have joined.",
+                    all,
+                    nodes.size(),
+                    here);
+        } else {
+            return refusal;
+        }
+        return new PlacementPlanner.NoPlacementException(why);
+    }
+
+    /** The model as finely as it can be placed. */
+    public ModelParts parts(Model model) {
+        List<LayerWeights.Part> finest = model.finestParts();
+        List<LayerRange> ranges = finest.stream().map(LayerWeights.Part::layers).toList();
+        return new ModelParts(
+                ranges,
+                finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
+                memory(model, profile).cuts(ranges, profile.compute().contextLength()),
+                privacy(model, ranges, profile));
+    }
+
+    public static Privacy privacy(Model model, List<LayerRange> ranges, Profile profile) {
+        Set<NodeId> privateNodes = profile.coordinator().privateNodeIds();
+        return new Privacy(
+                privateNodes,
+                IntStream.range(0, privateNodes.isEmpty() ? 0 : ranges.size())
+                        .filter(part -> model.layout().seesTokens(ranges.get(part)))
+                        .boxed()
+                        .collect(Collectors.toSet()));
+    }
+
+    public static ContextMemory memory(Model model, Profile profile) {
+        return new ContextMemory(
+                model.config(), model.layout(), CacheType.of(profile.compute().cache()));
+    }
+
+    /** A plan with the memory of its stages, for people and programs. */
+    public Map<String, Object> report(Planned planned) {
+        Map<String, Object> report = PlanReport.of(
+                planned.model().name(), planned.parts(), planned.question(), planned.plan(), NodeId::toHex);
+        report.put(
+                "memory",
+                memory(planned.model(), profile)
+                        .report(
+                                planned.parts(),
+                                planned.question().partBytes(),
+                                planned.plan(),
+                                profile.compute().contextLength()));
+        if (planned.mixture() != null) {
+            report.put("mixture", PlanReport.of(planned.mixture(), NodeId::toHex));
+        }
+        return report;
+    }
+
+    private static Planned cut(
+            Model model,
+            List<LayerRange> ranges,
+            PlacementPlanner.Question question,
+            PlacementPlan plan,
+            MixturePlanner.@Nullable Choice mixture) {
+        if (ranges.equals(model.shardRanges())) {
+            return new Planned(model, plan.placement(), ranges, question, plan, mixture);
+        }
+        var cuts = new ArrayList<LayerRange>();
+        var placed = new ArrayList<List<NodeId>>();
+        for (PlacementPlan.Run run : plan.runs()) {
+            cuts.add(new LayerRange(
+                    ranges.get(run.firstPart()).first(),
+                    ranges.get(run.lastPart()).last()));
+            placed.add(plan.placement().nodesByShard().get(run.firstPart()));
+        }
+        return new Planned(model.cutAt(cuts), new Placement(placed), ranges, question, plan, mixture);
+    }
+
+    /** A node computes much slower than it did; its own figures will tell only later. */
+    public void slow(NodeId node) {
+        long now = System.nanoTime();
+        slowSince.values().removeIf(since -> now - since > SLOW_NANOS);
+        slowSince.put(node, now);
+    }
+
+    private Result.Capabilities asOfLate(Result.Capabilities node) {
+        Long since = slowSince.get(node.node());
+        if (since == null) {
+            return node;
+        }
+        if (System.nanoTime() - since > SLOW_NANOS) {
+            slowSince.remove(node.node());
+            return node;
+        }
+        return node.withSpeeds(node.speeds().stream()
+                .map(speed -> new Result.Speed(
+                        speed.weights(),
+                        Math.max(1, speed.bytesPerSecond() / Pace.TIMES_SLOWER),
+                        Math.max(1, speed.mayReach() / Pace.TIMES_SLOWER)))
+                .toList());
+    }
+
+    /**
+     * @param unfit as {@link Member#unfit}
+     * @param holdsExperts whether it has no memory for spare layers
+     */
+    public static Member member(Model model, Result.Capabilities node, String unfit, boolean holdsExperts) {
+        var loaded = new HashSet<LayerRange>();
+        var onDisk = new HashSet<LayerRange>();
+        for (ModelManifest.Shard shard : model.manifest().shards()) {
+            node.loaded().stream()
+                    .filter(has -> has.piecesRoot().equals(shard.piecesRoot())
+                            && has.layers().last() < model.config().layers())
+                    .forEach(has -> loaded.add(has.layers()));
+            if (node.onDisk().contains(shard.piecesRoot())) {
+                onDisk.add(model.isUnsplit() ? new LayerRange(0, model.config().layers() - 1) : shard.layers());
+            }
+        }
+        return new Member(
+                node.node(), holdsExperts ? 0 : memoryFor(model, node), node.pinnedShard(), loaded, onDisk, unfit);
+    }
+
+    private static List<PlacementPlanner.Candidate> candidates(
+            Model model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes) {
+        Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, nodes);
+        return nodes.stream()
+                .map(node -> {
+                    LikeSpeeds.Settled speed = speeds.get(node.node());
+                    return new PlacementPlanner.Candidate(
+                            node.node(),
+                            memoryFor(model, node),
+                            held(model, parts, node),
+                            node.pinnedShard(),
+                            speed == null
+                                    ? List.of()
+                                    : speed.nanos(parts.stream().mapToLong(LayerWeights.Part::tokenBytes)),
+                            speed == null ? PlacementPlanner.Doubt.NONE : speed.doubt());
+                })
+                .toList();
+    }
+
+    /** What a node has beside what it has loaded of other models, whose coordinators placed it there. */
+    public static long memoryFor(Model model, Result.Capabilities node) {
+        Set<Hash256> own = new HashSet<>();
+        model.manifest().shards().forEach(shard -> own.add(shard.piecesRoot()));
+        long others = node.loaded().stream()
+                .filter(shard -> !own.contains(shard.piecesRoot()))
+                .mapToLong(Result.LoadedShard::memoryBytes)
+                .sum();
+        return Math.max(0, node.memoryBytes() - others);
+    }
+
+    private static Set<Integer> held(Model model, List<LayerWeights.Part> parts, Result.Capabilities node) {
+        var held = new HashSet<Integer>();
+        for (int part = 0; part < parts.size(); part++) {
+            LayerRange layers = parts.get(part).layers();
+            ModelManifest.Shard shard = model.manifest().shardOfLayer(layers.first());
+            boolean loaded = node.loaded().stream()
+                    .anyMatch(has -> has.piecesRoot().equals(shard.piecesRoot())
+                            && has.layers().contains(layers));
+            if (loaded || node.onDisk().contains(shard.piecesRoot())) {
+                held.add(part);
+            }
+        }
+        return held;
+    }
+
+    /** How fast each node is taken to be with this model's weights; empty if none has told. */
+    public static Map<NodeId, LikeSpeeds.Settled> speeds(Model model, Collection<Result.Capabilities> nodes) {
+        return LikeSpeeds.of(nodes.stream()
+                .map(node -> new LikeSpeeds.Told(
+                        node.node(), node.kernels() + " on " + node.cores() + " cores", measured(model, node)))
+                .toList());
+    }
+
+    private static SpeedWindow.@Nullable Estimate measured(Model model, Result.Capabilities node) {
+        for (Result.Speed speed : node.speeds()) {
+            if (speed.weights().equals(model.kind())) {
+                return SpeedWindow.Estimate.told(speed.bytesPerSecond(), speed.mayReach());
+            }
+        }
+        OptionalDouble others =
+                node.speeds().stream().mapToDouble(Result.Speed::bytesPerSecond).average();
+        return others.isEmpty() ? null : SpeedWindow.Estimate.doubtful(Math.round(others.getAsDouble()));
+    }
+
+    // ------------------------------------------------------------------------------------------- ways
+
+    /** Between this machine and each node, and, while these are not too many, between all of them. */
+    private Future<?> measureWays(List<Result.Capabilities> nodes) {
+        long now = System.nanoTime();
+        var contacts = nodes.stream().map(Result.Capabilities::contact).toList();
+        roundTrips.retain(
+                Stream.concat(Stream.of(endpoint.nodeId()), contacts.stream().map(Contact::id))
+                        .collect(Collectors.toSet()),
+                now);
+        boolean pairwise = contacts.size() <= MAX_PAIRWISE;
+        var asking = new ArrayList<Future<?>>();
+        var mine = contacts.stream()
+                .filter(contact -> !roundTrips.isFresh(endpoint.nodeId(), contact.id(), now))
+                .toList();
+        if (!mine.isEmpty()) {
+            asking.add(RoundTrips.measure(endpoint, mine)
+                    .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos))));
+        }
+        for (int i = 0; pairwise && i < contacts.size(); i++) {
+            NodeId node = contacts.get(i).id();
+            List<Contact> others = contacts.subList(i + 1, contacts.size()).stream()
+                    .filter(contact -> !roundTrips.isFresh(node, contact.id(), now))
+                    .toList();
+            if (!others.isEmpty()) {
+                asking.add(commands.ask(node, new Command.PingPeers(others), Result.RoundTrips.class, PING_TIMEOUT)
+                        .onSuccess(trips -> trips.peers()
+                                .forEach(
+                                        trip -> learn(node, trip.node(), TimeUnit.MICROSECONDS.toNanos(trip.micros()))))
+                        .onFailure(failure -> LOG.debug("no round trips: {}", failure.getMessage())));
+            }
+        }
+        return Future.join(asking).otherwiseEmpty();
+    }
+
+    private void learn(NodeId from, NodeId to, long nanos) {
+        roundTrips.learn(from, to, nanos, System.nanoTime());
+    }
+
+    /** The ways as far as they are measured; all of a local network count alike. */
+    public LinkTimes links() {
+        return links(roundTrips.all(), endpoint.nodeId());
+    }
+
+    public static LinkTimes links(Map<Set<NodeId>, Long> roundTrips, NodeId coordinator) {
+        return (from, to) -> {
+            if (from.equals(to)) {
+                return 0;
+            }
+            Long nanos = roundTrips.get(Set.of(from, to));
+            if (nanos == null && !from.equals(coordinator) && !to.equals(coordinator)) {
+                nanos = Math.max(
+                        roundTrips.getOrDefault(Set.of(from, coordinator), 0L),
+                        roundTrips.getOrDefault(Set.of(to, coordinator), 0L));
+            }
+            return nanos == null || nanos < LOCAL_ROUND_TRIP_NANOS ? LinkTimes.LOCAL_NANOS : nanos / 2;
+        };
+    }
+}

@@ -1,0 +1,175 @@
+package shoal.verticles.coordinator.status;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.Result;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.Sampling;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.groups.GroupStates;
+import shoal.verticles.coordinator.groups.Groups;
+import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.requests.EngineDriver;
+
+/** Has every stage note what goes through it while some tokens are generated, so that a client can see that they all took part. */
+public final class PipelineProof {
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration GENERATION = Duration.ofSeconds(60);
+    private static final int TRACE_SECONDS = 90;
+
+    private final EngineDriver engine;
+    private final Groups groups;
+    private final Commands commands;
+    private final Profile profile;
+
+    public PipelineProof(EngineDriver engine, Groups groups, Commands commands, Profile profile) {
+        this.engine = engine;
+        this.groups = groups;
+        this.commands = commands;
+        this.profile = profile;
+    }
+
+    public Future<Local.Proof> prove(Model model, Pipeline through, Local.AskProof wish) {
+        var nodes = new TreeSet<NodeId>();
+        through.hops().forEach(hop -> nodes.add(hop.node().id()));
+        List<Integer> prompt = model.tokens(
+                wish.prompt(), wish.tokens(), Sampling.GREEDY, model.config().contextLength());
+        boolean hasGroups = !groups.formed().isEmpty();
+        var rounds = new ArrayList<List<Groups.Formed>>();
+        Supplier<Future<?>> countTwice = () -> hasGroups
+                ? groups.refresh()
+                        .map(rounds::add)
+                        .compose(_ -> groups.refresh())
+                        .map(rounds::add)
+                : Future.succeededFuture();
+        return countTwice
+                .get()
+                .compose(_ -> toAll(nodes, new Command.Trace(TRACE_SECONDS), Result.Receipts.class))
+                .compose(_ -> generate(prompt, wish.tokens()))
+                .compose(done -> countTwice.get().map(done))
+                .compose(done -> toAll(nodes, new Command.Trace(0), Result.Receipts.class)
+                        .compose(receipts -> toAll(nodes, new Command.GetCapabilities(), Result.Capabilities.class)
+                                .map(capabilities -> proof(
+                                        model,
+                                        through,
+                                        prompt,
+                                        done,
+                                        receipts,
+                                        capabilities,
+                                        hasGroups ? GroupStates.during(rounds, through) : List.of()))));
+    }
+
+    /** A generation that is over. @param trouble why it broke, else empty */
+    private record Done(long session, List<Integer> tokens, String trouble) {}
+
+    private Future<Done> generate(List<Integer> prompt, int maxTokens) {
+        Promise<String> over = Promise.promise();
+        var tokens = new ArrayList<Integer>();
+        long id = EngineDriver.newId();
+        // It has no drafts, since the stages' notes must match the answer token for token.
+        engine.submit(
+                Request.generation(
+                        id, "verify", Request.Audience.INTERNAL, Set.of(), prompt, maxTokens, Sampling.GREEDY),
+                null,
+                event -> {
+                    if (event instanceof RequestEvent.Token next) {
+                        tokens.add(next.token().id());
+                    } else if (event instanceof RequestEvent.End end) {
+                        over.tryComplete(end instanceof RequestEvent.Failed failed ? failed.message() : "");
+                    }
+                });
+        return over.future()
+                .timeout(GENERATION.toSeconds(), TimeUnit.SECONDS)
+                .onFailure(_ -> engine.cancel(id))
+                .otherwise("no end of it within " + GENERATION.toSeconds() + " s")
+                .map(trouble -> new Done(id, List.copyOf(tokens), trouble));
+    }
+
+    /** Answers of those that answer. */
+    private <T extends Result> Future<Map<NodeId, T>> toAll(Iterable<NodeId> nodes, Command command, Class<T> result) {
+        Map<NodeId, T> answers = new HashMap<>();
+        var asking = new ArrayList<Future<?>>();
+        for (NodeId node : nodes) {
+            asking.add(commands.ask(node, command, result, ASK_TIMEOUT).onSuccess(answer -> answers.put(node, answer)));
+        }
+        return Future.join(asking).transform(_ -> Future.succeededFuture(answers));
+    }
+
+    private Local.Proof proof(
+            Model model,
+            Pipeline through,
+            List<Integer> prompt,
+            Done done,
+            Map<NodeId, Result.Receipts> receipts,
+            Map<NodeId, Result.Capabilities> capabilities,
+            List<Local.ProvenHelp> helpers) {
+        var files = new ArrayList<Local.ProvenFile>();
+        for (Pipeline.Hop hop : through.hops()) {
+            ModelManifest.Shard shard = hop.shard();
+            files.add(new Local.ProvenFile(
+                    shard.name(),
+                    shard.layers(),
+                    shard.piecesRoot(),
+                    shard.infoHash().hash(),
+                    shard.size(),
+                    List.of(hop.node().id())));
+        }
+        var stages = new ArrayList<Local.ProvenStage>();
+        for (int stage = 0; stage < through.hops().size(); stage++) {
+            Pipeline.Hop hop = through.hops().get(stage);
+            int number = stage;
+            Result.Receipts told = receipts.get(hop.node().id());
+            Result.Capabilities has = capabilities.get(hop.node().id());
+            Result.Receipt receipt = told == null
+                    ? null
+                    : told.receipts().stream()
+                            .filter(each -> each.session() == done.session() && each.stage() == number)
+                            .findFirst()
+                            .orElse(null);
+            boolean loaded = has != null
+                    && has.loaded().stream()
+                            .anyMatch(shard -> shard.layers().equals(hop.shard().layers())
+                                    && shard.piecesRoot().equals(hop.shard().piecesRoot()));
+            stages.add(new Local.ProvenStage(
+                    hop.node().id(),
+                    hop.shard().layers(),
+                    loaded,
+                    receipt == null ? 0 : receipt.tokensIn(),
+                    receipt == null ? null : receipt.hashIn(),
+                    receipt == null ? 0 : receipt.tokensOut(),
+                    receipt == null ? null : receipt.hashOut(),
+                    told == null
+                            ? "the node does not answer"
+                            : receipt == null ? "the node noted nothing of this generation" : ""));
+        }
+        return new Local.Proof(
+                model.name(),
+                model.manifest().modelRoot(),
+                model.isUnsplit(),
+                profile.cluster().name(),
+                profile.bootstrapEndpoints().stream().map(Endpoint::toString).toList(),
+                files,
+                stages,
+                helpers,
+                prompt,
+                done.tokens(),
+                done.trouble());
+    }
+}

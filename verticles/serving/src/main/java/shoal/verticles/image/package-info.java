@@ -1,0 +1,5 @@
+/** Decodes picture files, within bounds. */
+@NullMarked
+package shoal.verticles.image;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Decodes picture files, within bounds. */
-@NullMarked
-package shoal.verticles.picture;
-
-import org.jspecify.annotations.NullMarked;
