@@ -17,6 +17,7 @@ import { events } from "./api.js";
  *
  * @typedef {object} Swarm
  * @property {string} coordinator
+ * @property {boolean} ready
  * @property {number} layers
  * @property {number} generations
  * @property {number} tokens_per_second

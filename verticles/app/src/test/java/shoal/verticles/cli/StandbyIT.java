@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -74,9 +75,7 @@ final class StandbyIT {
         try (var atFirst = new Streams(api(first), TOKENS, true);
                 var atSecond = new Streams(api(second), TOKENS, true)) {
             List<String> undisturbed = atFirst.begin(STREAMS).texts();
-            assertTrue(
-                    atSecond.swarm().path("reason").asString().contains("stands by for coordinator"),
-                    atSecond.swarm()::toString);
+            assertEquals(first.awaitEvent("ready").path("id"), atSecond.swarm().at("/coordinator/id"));
             assertEquals(undisturbed.getFirst(), atSecond.begin(1).texts().getFirst(), "handed on to the first");
 
             theFirstFreezesAndStandsByFromThenOn(undisturbed, atFirst, atSecond);
@@ -110,7 +109,7 @@ final class StandbyIT {
         signal("STOP", first);
         second.awaitEvent("swarm_ready");
         signal("CONT", first);
-        assertSame(undisturbed, atSecond.goOn(answers), second, first);
+        assertEquals(undisturbed, answers.texts(), "its own clients notice only a pause");
         first.awaitLog("this one stands by");
         first.awaitLog("stands by for coordinator");
         assertEquals(undisturbed, atFirst.begin(STREAMS).texts(), "handed on to the second");

@@ -1,7 +1,6 @@
 package shoal.verticles.client;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,17 +12,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
@@ -60,15 +64,22 @@ class GenerateClientTest {
         Blocking.await(vertx.close());
     }
 
-    /** @param answer to each request */
+    /** @param answer to each request. It tells no token's context, so the client has it begin anew and compares. */
     private Endpoint coordinator(Consumer<FrameStream> answer) {
-        return listening(stream -> stream.onFrame(frame -> {
-            if (frame instanceof Frame.AskWaiting) {
-                stream.reset(); // An earlier version does not know the question.
-                return;
-            }
+        return listening(() -> Duty.SERVING, (stream, frame) -> {
             assertEquals(REQUEST, frame);
             answer.accept(stream);
+        });
+    }
+
+    private Endpoint listening(Supplier<Duty> duty, BiConsumer<FrameStream, Frame> asked) {
+        return listening(stream -> stream.onFrame(frame -> {
+            switch (frame) {
+                case Frame.AskWaiting _ -> stream.reset(); // An earlier version does not know the question.
+                case Frame.AskDuty _ -> stream.send(new Frame.OnDuty(Hash256.ZERO, duty.get(), ""));
+                case Frame.Resume(Progress progress) -> assertEquals(List.of(), progress.tokens());
+                default -> asked.accept(stream, frame);
+            }
         }));
     }
 
@@ -103,9 +114,13 @@ class GenerateClientTest {
         stream.end();
     }
 
-    private static void tellAndDie(FrameStream stream, int... tokens) {
-        tell(stream, tokens);
-        stream.send(new Frame.Refused(ErrorCode.LOST, "another coordinator works for the model now"));
+    private Endpoint steppingDown() {
+        var duty = new AtomicReference<>(Duty.SERVING);
+        return listening(duty::get, (stream, _) -> {
+            duty.set(Duty.STANDING_BY);
+            tell(stream, upTo(7));
+            stream.send(new Frame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
+        });
     }
 
     private static int[] upTo(int count) {
@@ -124,7 +139,7 @@ class GenerateClientTest {
     @Test
     void anotherOneGoesOnWhenItHasTakenOver() {
         var asked = new AtomicInteger();
-        Endpoint first = coordinator(stream -> tellAndDie(stream, upTo(7)));
+        Endpoint first = steppingDown();
         Endpoint second = coordinator(stream -> {
             if (asked.incrementAndGet() == 1) {
                 stream.refuse(ErrorCode.NOT_READY, "it stands by");
@@ -163,15 +178,16 @@ class GenerateClientTest {
 
     private Sampling samplingSent(Consumer<FrameStream> askedForDefaults) {
         var sent = new CompletableFuture<Sampling>();
-        Endpoint standby = listening(stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.NOT_READY, "it stands by")));
-        Endpoint working = listening(stream -> stream.onFrame(frame -> {
+        Endpoint standby =
+                listening(() -> Duty.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
+        Endpoint working = listening(() -> Duty.SERVING, (stream, frame) -> {
             if (frame instanceof Frame.Generate request) {
                 sent.complete(request.sampling());
                 tellAll(stream, 1);
             } else {
                 askedForDefaults.accept(stream);
             }
-        }));
+        });
         client.generate(
                 List.of(standby, working),
                 REQUEST,
@@ -190,34 +206,26 @@ class GenerateClientTest {
     /** Such as one of another model. */
     @Test
     void whoSaysSomethingElseIsNotBelieved() {
-        Endpoint first = coordinator(stream -> tellAndDie(stream, upTo(7)));
+        Endpoint first = steppingDown();
         Endpoint other = coordinator(stream -> tellAll(stream, 10, 11, 12, 99, 14, 15, 16, 17));
         Endpoint shorter = coordinator(stream -> tellAll(stream, 10, 11));
         Endpoint right = coordinator(stream -> tellAll(stream, upTo(20)));
         assertWhole(ask(first, other, shorter, right));
     }
 
-    /** The way to one may be made only when another one has told all. */
     @Test
-    void nobodyIsAskedForAnAnswerThatIsWhole() {
-        var asked = new CompletableFuture<Boolean>();
-        Endpoint first = coordinator(stream -> tellAndDie(stream, upTo(7)));
+    void oneThatCannotBeReachedHoldsUpNoOther() {
+        Endpoint first = steppingDown();
         Endpoint second = coordinator(stream -> tellAll(stream, upTo(20)));
-        Endpoint late = listening(stream -> {
-            stream.onClose(() -> asked.complete(false));
-            stream.onFrame(_ -> asked.complete(true));
-        });
-        try (var path = new UdpPath(late, UdpPath.Conditions.of(0, 0), 1)) {
+        try (var path = new UdpPath(steppingDown(), UdpPath.Conditions.of(0, 0), 1)) {
             path.cut(true);
             assertWhole(ask(first, path.entrance(), second));
-            path.cut(false);
-            assertFalse(asked.orTimeout(20, TimeUnit.SECONDS).join());
         }
     }
 
     @Test
     void withNobodyElseTheReasonIsTold() {
-        Endpoint first = coordinator(stream -> tellAndDie(stream, upTo(7)));
+        Endpoint first = steppingDown();
         var failure = assertThrows(PeerRefusedException.class, () -> ask(first));
         assertEquals(ErrorCode.LOST, failure.code());
         assertTrue(failure.getMessage().contains("another coordinator works"), failure.getMessage());

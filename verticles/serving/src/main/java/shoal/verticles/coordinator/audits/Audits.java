@@ -91,7 +91,7 @@ public final class Audits {
 
     /** The checks of one session. A stop text makes a new checkpoint while the one before may still run, and audits must not overlap. */
     private static final class Session {
-        public @Nullable PipelineCheck check;
+        @Nullable PipelineCheck check;
 
         Future<?> checking = Future.succeededFuture();
 

@@ -1,0 +1,182 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.library.Options;
+import shoal.library.Shoal;
+
+/** A household of three machines, whose coordinator sleeps, dies and returns. Clients ask their own machine, and never ask twice. */
+@Tag("slow")
+final class FailoverIT {
+    private static final int TOKENS = 400;
+    private static final String CHAT = "\"messages\":[{\"role\":\"user\",\"content\":\"Once upon a time\"}],";
+    private static final String LIMITS = "\"model\":\"default\",\"max_tokens\":400,\"temperature\":0";
+
+    /** Each is a route and a body. */
+    private static final List<List<String>> ASKED = List.of(
+            List.of(
+                    "/v1/completions",
+                    "{\"prompt\":\"Once\",\"stream\":true,\"stream_options\":{\"resumable\":true}," + LIMITS + "}"),
+            List.of(
+                    "/v1/completions",
+                    "{\"prompt\":\"Once\",\"n\":2,\"seed\":1,\"max_tokens\":400,\"mirostat\":2,\"logprobs\":1}"),
+            List.of("/v1/chat/completions", """
+                    {"messages": [{"role": "user", "content": "Hi"}], "stream": true, "temperature": 0, "tool_choice": "required",
+                     "parallel_tool_calls": false, "tools": [{"type": "function", "function": {"name": "tell",
+                     "parameters": {"properties": {"s": {"pattern": "^(0123456789){12}$"}}, "required": ["s"]}}}]}"""),
+            List.of("/v1/messages", "{" + CHAT + "\"stream\":true," + LIMITS + "}"),
+            List.of(
+                    "/v1/responses",
+                    "{\"input\":\"Once\",\"stream\":true,\"max_output_tokens\":400,\"temperature\":0}"),
+            List.of(
+                    "/api/chat",
+                    "{" + CHAT + "\"model\":\"default\",\"options\":{\"temperature\":0,\"num_predict\":400}}"));
+
+    /** What a client reads of any API: event numbers, text, arguments and errors. */
+    private static final Pattern SAID = Pattern.compile(
+            "(?m)^id: \\d+|\"error\".*|\"(text|content|delta|arguments|finish_reason)\":\"(\\\\.|[^\"\\\\])*+\"");
+
+    @TempDir
+    private Path directory;
+
+    private final HttpClient http =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final ExecutorService readers = Executors.newVirtualThreadPerTaskExecutor();
+    private Program program;
+
+    @BeforeEach
+    void begin() {
+        program = new Program(directory);
+    }
+
+    @AfterEach
+    void end() {
+        program.close();
+        readers.shutdownNow();
+        http.shutdownNow();
+    }
+
+    private Program.Running start(String name, String... words) {
+        var all = new ArrayList<>(List.of(words));
+        all.addAll(List.of("--name", name, "--port", "0", "--listen-addr", "127.0.0.1", "--log-level", "info"));
+        all.addAll(List.of("--set", "coordinator.warmUpSeconds=0"));
+        return program.start(name, all.toArray(String[]::new));
+    }
+
+    @Test
+    void noAnswerBreaksWhicheverOtherMachineSleepsOrDies() throws Exception {
+        var kitchen = start("kitchen", "up", Program.MODEL.toString());
+        String code = JoinIT.code(kitchen.awaitLine("others join with:  shoal join sh1-"));
+        var attic = start("attic", "join", code);
+        var cellar = start("cellar", "join", code);
+        attic.awaitLog("stands by for coordinator");
+        cellar.awaitLog("stands by for coordinator");
+        List<String> expected = through(cellar, () -> {});
+        assertFalse(
+                expected.stream().anyMatch(said -> said.isEmpty() || said.contains("\"error\"")), expected::toString);
+
+        assertEquals(expected, through(cellar, () -> signal("STOP", attic)), "a standby falls asleep");
+        kitchen.awaitLog("is lost: it has been silent");
+        assertEquals(expected, through(cellar, () -> signal("CONT", attic)), "it wakes up");
+        assertEquals("kitchen", leader(attic));
+
+        assertEquals(expected, through(cellar, () -> signal("STOP", kitchen)), "the owner falls asleep");
+        String successor = leader(cellar);
+        assertEquals(expected, through(cellar, () -> signal("CONT", kitchen)), "it wakes up");
+        kitchen.awaitLog("stands by for coordinator");
+        assertEquals(successor, leader(kitchen));
+
+        kitchen.kill();
+        var returned = start("kitchen", "up");
+        returned.awaitLog("stands by for coordinator");
+        assertEquals(successor, leader(returned));
+        Program.Running second = successor.equals("attic") ? attic : cellar;
+        Program.Running third = second == attic ? cellar : attic;
+        assertEquals(expected, through(returned, second::kill), "the successor dies");
+        boolean ownerLeads = leader(returned).equals("kitchen");
+        assertEquals(
+                expected,
+                through(ownerLeads ? third : returned, (ownerLeads ? returned : third)::kill),
+                "and the next");
+    }
+
+    /** Asks in every way at once, and lets something happen as soon as the first answer is under way. */
+    private List<String> through(Program.Running door, Runnable event) throws Exception {
+        URI base = URI.create(JoinIT.api(door));
+        try (var api = new Streams(base.toString(), 1)) {
+            api.awaitHealth();
+        }
+        var begun = new CountDownLatch(3);
+        var answers = new ArrayList<Future<String>>();
+        for (List<String> asked : ASKED) {
+            HttpRequest request = HttpRequest.newBuilder(base.resolve(asked.getFirst()))
+                    .header("Content-Type", "application/json")
+                    .POST(HttpRequest.BodyPublishers.ofString(asked.getLast()))
+                    .build();
+            answers.add(readers.submit(() -> http.send(request, HttpResponse.BodyHandlers.ofLines())
+                    .body()
+                    .peek(_ -> {
+                        if (asked == ASKED.getFirst()) {
+                            begun.countDown();
+                        }
+                    })
+                    .flatMap(line -> SAID.matcher(line).results().map(MatchResult::group))
+                    .collect(Collectors.joining("\n"))));
+        }
+        answers.add(readers.submit(() -> {
+            try (Shoal swarm = Shoal.remote(base.resolve("/").toString()).connect()) {
+                return swarm.chat(
+                                "Once upon a time",
+                                Options.DEFAULT.temperature(0).maxTokens(TOKENS))
+                        .text();
+            }
+        }));
+        assertTrue(begun.await(120, TimeUnit.SECONDS), door::said);
+        event.run();
+        var said = new ArrayList<String>();
+        for (Future<String> answer : answers) {
+            said.add(answer.get(120, TimeUnit.SECONDS));
+        }
+        return said;
+    }
+
+    private static String leader(Program.Running asked) throws Exception {
+        try (var api = new Streams(JoinIT.api(asked), 1)) {
+            api.awaitHealth();
+            return api.awaitSwarm(swarm -> swarm.path("ready").asBoolean())
+                    .at("/coordinator/name")
+                    .asString();
+        }
+    }
+
+    private static void signal(String name, Program.Running machine) {
+        assertEquals(
+                0,
+                assertDoesNotThrow(() -> new ProcessBuilder("kill", "-" + name, String.valueOf(machine.process.pid()))
+                        .start()
+                        .waitFor()));
+    }
+}

@@ -1,0 +1,58 @@
+// A member's page in Chromium, while the machine that coordinates is killed. PageIT runs this.
+
+import assert from "node:assert/strict";
+import { createInterface } from "node:readline";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { chromium } from "playwright-core";
+import { pageAddress, shoal } from "./swarm.js";
+
+const END_OF_TURN = 2;
+const repository = fileURLToPath(new URL("../../../../..", import.meta.url));
+const [browserPath, model] = process.argv.slice(2);
+const options = ["--port=0", "--listen-addr=127.0.0.1", "--set=coordinator.warmUpSeconds=0", "--set=compute.threads=1"];
+
+const owner = shoal("up", model, "--name=kitchen", ...options);
+let code = "";
+for await (const line of createInterface(owner.stdout)) {
+  code = line.match(/sh1-[-\w]+/)?.[0] ?? "";
+  if (code) break;
+}
+const member = shoal("join", code, "--name=attic", ...options);
+const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
+const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce" });
+page.setDefaultTimeout(120_000);
+const steering = { temperature: 0, max_tokens: 100, logit_bias: { [END_OF_TURN]: -100 } };
+await page.route("**/completions", (route) =>
+  route.continue({ postData: { ...route.request().postDataJSON(), ...steering } }),
+);
+
+after(async () => {
+  owner.kill("SIGKILL");
+  member.kill("SIGKILL");
+  await browser.close();
+});
+
+/** @param {() => void} meanwhile */
+async function story(meanwhile) {
+  await page.evaluate("localStorage.clear()");
+  await page.reload();
+  await page.locator("#summary", { hasText: "kitchen coordinates" }).waitFor();
+  await page.locator("#send:enabled").waitFor();
+  await page.keyboard.insertText("Tell a long story.");
+  await page.keyboard.press("Enter");
+  const reply = page.locator(".assistant").last();
+  await reply.locator(".answer", { hasText: /^[^]{20}/ }).waitFor();
+  meanwhile();
+  await reply.getByText(/tokens\/s/).waitFor();
+  return reply.locator(".answer").innerText();
+}
+
+test("an answer goes on through the coordinator's death", async () => {
+  await page.goto(await pageAddress(member));
+  await page.locator('.machine[data-state="standby"]', { hasText: /attic.*layers 0–29/ }).waitFor();
+  const undisturbed = await story(() => {});
+  assert.equal(await story(() => owner.kill("SIGKILL")), undisturbed);
+  await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
+  await page.screenshot({ path: `${repository}/target/page/failover.png` });
+});
