@@ -57,7 +57,7 @@ final class FailoverIT {
 
     /** What a client reads of any API: event numbers, text, arguments and errors. */
     private static final Pattern SAID = Pattern.compile(
-            "(?m)^id: \\d+|\"error\".*|\"(text|content|delta|arguments|finish_reason)\":\"(\\\\.|[^\"\\\\])*+\"");
+            "(?m)^id: \\d+|\"error\":[^n].*|\"(text|content|delta|arguments|finish_reason)\":\"(\\\\.|[^\"\\\\])*+\"");
 
     @TempDir
     private Path directory;

@@ -100,19 +100,24 @@ public final class Generator {
             streams.resume(request);
             return;
         }
-        Future<Boolean> adopted = adoptions.computeIfAbsent(id, _ -> adopt(request, id, forms));
-        adopted.onComplete(_ -> adoptions.remove(id))
+        adoptOnce(request, id, forms)
                 .compose(here -> here ? Future.succeededFuture(false) : models.forwardToAny(request))
                 .compose(forwarded -> forwarded
                         ? Future.succeededFuture()
-                        : models.swarm().map(state -> {
+                        : models.swarm().compose(state -> {
                             if (!state.ready() && !streams.has(id)) {
                                 throw ApiException.notReady(state.trouble());
                             }
-                            streams.resume(request);
-                            return state;
+                            // This machine may have taken over while the others were asked.
+                            return adoptOnce(request, id, forms).onSuccess(_ -> streams.resume(request));
                         }))
                 .onFailure(request::fail);
+    }
+
+    private Future<Boolean> adoptOnce(RoutingContext request, String id, Function<JsonNode, AnswerForm> forms) {
+        return shared.streams().has(id)
+                ? Future.succeededFuture(true)
+                : adoptions.computeIfAbsent(id, _ -> adopt(request, id, forms)).onComplete(_ -> adoptions.remove(id));
     }
 
     /** Makes this machine the owner of an answer that its coordinator has in the journal, and completes with whether it has. */
