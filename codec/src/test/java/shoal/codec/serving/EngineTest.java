@@ -200,10 +200,7 @@ class EngineTest implements Surroundings {
         for (int id = 1; id <= 2; id++) {
             isHelped = id == 1;
             submit(id, 300);
-            feed(new EngineInput.Restored(
-                    NUMBER,
-                    all(EngineEffect.RestorePrefix.class).getLast().prefix().session(),
-                    0));
+            all(EngineEffect.RestorePrefix.class).forEach(wish -> feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0)));
             for (int chunk = 0; chunk < 50 && engine.size() > 0; chunk++) {
                 sample(1);
             }

@@ -186,7 +186,7 @@ public final class Cluster {
             }
             if (host.spec.layers() > 0) {
                 left.addAll(host.node()
-                        .beyond(engine.number(), engine.load().scheduler().kept()));
+                        .beyond(engine.number(), Objects.requireNonNull(engine.pipeline()).epoch(), engine.load().scheduler().kept()));
             }
         }
         return left;

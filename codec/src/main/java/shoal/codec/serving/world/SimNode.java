@@ -280,14 +280,14 @@ final class SimNode {
         return stage == null ? null : stage.model;
     }
 
-    /** Names its stages that are not of this pipeline, or that hold more sequences. */
-    List<String> beyond(long pipeline, int sequences) {
+    /** Names its stages that are not of this pipeline and epoch, or that hold more sequences. */
+    List<String> beyond(long pipeline, Epoch present, int sequences) {
         var found = new ArrayList<String>();
         for (Running stage : stages.values()) {
             long held = stage.model.sessions().stream()
                     .filter(session -> session != 0)
                     .count();
-            if (stage.task.pipeline() != pipeline || held > sequences) {
+            if (stage.task.pipeline() != pipeline || !stage.task.epoch().equals(present) || held > sequences) {
                 found.add((stage.task.pipeline() == pipeline ? "a" : "another pipeline's") + " stage "
                         + stage.task.stage() + " of epoch " + stage.task.epoch().number() + " at " + host + " with "
                         + held + " sequences, of which " + sequences + " are cached");

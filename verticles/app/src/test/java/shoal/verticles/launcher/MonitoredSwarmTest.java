@@ -71,7 +71,7 @@ class MonitoredSwarmTest {
         String trace = "1".repeat(32);
         JsonNode answer = complete(standby, trace);
         String request = "POST /v1/completions";
-        String generation = request + " > " + request + " > text_completion stories.gguf";
+        String generation = request + " > text_completion stories.gguf";
         List<String> expected = List.of(
                 generation + " > queue",
                 generation + " > prefill > stage 0 prefill",

@@ -25,6 +25,7 @@ public final class OwnedAnswer {
     private @Nullable Attempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
     private boolean hasMoved;
+ private boolean cancelled;
     private int tokens;
 
     /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
@@ -56,6 +57,7 @@ public final class OwnedAnswer {
     }
 
     public void cancel() {
+ cancelled = true;
         driver.stop();
         if (attempt != null) {
             attempt.stop();
@@ -105,6 +107,9 @@ public final class OwnedAnswer {
         attempt = proxy.isOwn(wish.coordinator())
                 ? own.start(next, news -> hear(number, news))
                 : proxy.start(wish.coordinator(), next, news -> hear(number, news));
+        if (cancelled) {
+            attempt.stop(); // The client has given up at the first news, which came before the attempt was known here.
+        }
     }
 
     private void hear(int number, Local news) {
