@@ -210,7 +210,10 @@ final class Batching {
         int share = Math.min(Math.ceilDiv(decoding, limit), Slice.MAX_SLICES - 1);
         decode(share, decoding <= stages);
         expectStep();
-        prefill(decoding);
+        prefill(
+                slices.isEmpty()
+                        ? decoding()
+                        : decoding); // The only answer may just have been preempted for want of a page.
         return !slices.isEmpty();
     }
 

@@ -209,7 +209,7 @@ class SchedulerSimTest {
         var world = new ServingWorld(1, 2, ServingWorld.settings(8, 0));
         world.copies = 1;
         world.copyNanos = 1_000_000_000;
- world.endTokens = Set.of();
+        world.endTokens = Set.of();
         world.start();
         world.submit(1, world.randomPrompt(200), 60, false, "user");
         world.runUntil(() -> world.answers.get(1L).tokens.size() >= 20);

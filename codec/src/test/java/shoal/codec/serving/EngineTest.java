@@ -111,9 +111,8 @@ class EngineTest implements Surroundings {
                 id, "", Request.Audience.STREAM, Set.of(), Collections.nCopies(promptTokens, 3), 1, Sampling.GREEDY)));
     }
 
-    /** The node answers the last micro-batch. */
-    private void sample(int node) {
-        BatchHead head = all(Frame.TokenBatch.class).getLast().head();
+    private void sample(int node, int microBatch) {
+        BatchHead head = all(Frame.TokenBatch.class).get(microBatch).head();
         List<Frame.SampledToken> tokens = head.slices().stream()
                 .filter(Slice::sample)
                 .map(slice ->
@@ -135,10 +134,10 @@ class EngineTest implements Surroundings {
     void tokensAreTakenOnlyFromTheLastStage() {
         place(1, 2);
         submit(1, 3);
-        sample(1);
-        sample(3);
+        sample(1, 0);
+        sample(3, 0);
         assertEquals(List.of(), all(RequestEvent.Token.class));
-        sample(2);
+        sample(2, 0);
         assertEquals(1, all(RequestEvent.Token.class).size());
     }
 
@@ -197,12 +196,15 @@ class EngineTest implements Surroundings {
     @Test
     void answersAreExactAndPrefixesKeptAgainOnceNothingInexactRuns() {
         place(1);
+        int answered = 0;
         for (int id = 1; id <= 2; id++) {
             isHelped = id == 1;
             submit(id, 300);
-            all(EngineEffect.RestorePrefix.class).forEach(wish -> feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0)));
-            for (int chunk = 0; chunk < 50 && engine.size() > 0; chunk++) {
-                sample(1);
+            all(EngineEffect.RestorePrefix.class)
+                    .forEach(wish ->
+                            feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0)));
+            while (engine.size() > 0) {
+                sample(1, answered++);
             }
             assertEquals(
                     !isHelped,

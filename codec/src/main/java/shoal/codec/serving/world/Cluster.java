@@ -186,7 +186,10 @@ public final class Cluster {
             }
             if (host.spec.layers() > 0) {
                 left.addAll(host.node()
-                        .beyond(engine.number(), Objects.requireNonNull(engine.pipeline()).epoch(), engine.load().scheduler().kept()));
+                        .beyond(
+                                engine.number(),
+                                Objects.requireNonNull(engine.pipeline()).epoch(),
+                                engine.load().scheduler().kept()));
             }
         }
         return left;

@@ -25,7 +25,7 @@ public final class OwnedAnswer {
     private @Nullable Attempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
     private boolean hasMoved;
- private boolean cancelled;
+    private boolean cancelled;
     private int tokens;
 
     /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
@@ -57,7 +57,7 @@ public final class OwnedAnswer {
     }
 
     public void cancel() {
- cancelled = true;
+        cancelled = true;
         driver.stop();
         if (attempt != null) {
             attempt.stop();
