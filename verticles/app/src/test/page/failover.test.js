@@ -10,7 +10,12 @@ import { pageAddress, shoal } from "./swarm.js";
 const END_OF_TURN = 2;
 const repository = fileURLToPath(new URL("../../../../..", import.meta.url));
 const [browserPath, model] = process.argv.slice(2);
-const options = ["--port=0", "--listen-addr=127.0.0.1", "--set=coordinator.warmUpSeconds=0", "--set=compute.threads=1"];
+const options = [
+  "--port=0",
+  "--listen-addr=127.0.0.1",
+  "--set=coordinator.warmUpSeconds=0",
+  "--set=coordinator.groups=never",
+];
 
 const owner = shoal("up", model, "--name=kitchen", ...options);
 let code = "";
@@ -28,6 +33,7 @@ await page.route("**/completions", (route) =>
 );
 
 after(async () => {
+  await page.screenshot({ path: `${repository}/target/page/failover.png` });
   owner.kill("SIGKILL");
   member.kill("SIGKILL");
   await browser.close();
@@ -44,15 +50,15 @@ async function story(meanwhile) {
   const reply = page.locator(".assistant").last();
   await reply.locator(".answer", { hasText: /^[^]{20}/ }).waitFor();
   meanwhile();
-  await reply.getByText(/tokens\/s/).waitFor();
-  return reply.locator(".answer").innerText();
+  await reply.getByRole("button", { name: "Retry" }).waitFor();
+  return reply.innerText();
 }
 
 test("an answer goes on through the coordinator's death", async () => {
   await page.goto(await pageAddress(member));
-  await page.locator('.machine[data-state="standby"]', { hasText: /attic.*layers 0–29/ }).waitFor();
+  await page.locator(".machine", { hasText: /node attic.*layers \d/ }).waitFor();
+  await page.locator(".machine", { hasText: "coordinator attic" }).waitFor();
   const undisturbed = await story(() => {});
   assert.equal(await story(() => owner.kill("SIGKILL")), undisturbed);
   await page.locator("#summary", { hasText: "attic coordinates" }).waitFor();
-  await page.screenshot({ path: `${repository}/target/page/failover.png` });
 });

@@ -61,10 +61,10 @@ export function showSwarm(swarm) {
     machines.map((machine) => card(machine, swarm)),
   );
   byId("summary", HTMLElement).textContent = dotted(
-    swarm.ready && `${nameOf(swarm.coordinator, swarm)} coordinates`,
     swarm.layers && counted(swarm.layers, "layer"),
     counted(swarm.generations, "request"),
     swarm.hop_ms && `${rounded(swarm.hop_ms)} ms a link`,
+    swarm.ready && `${nameOf(swarm.coordinator, swarm)}\u00a0coordinates`,
   );
 }
 
