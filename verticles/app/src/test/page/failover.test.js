@@ -48,7 +48,7 @@ async function story(meanwhile) {
   await page.keyboard.insertText("Tell a long story.");
   await page.keyboard.press("Enter");
   const reply = page.locator(".assistant").last();
-  await reply.locator(".answer", { hasText: /^[^]{20}/ }).waitFor();
+  await reply.locator(".answer", { hasText: /^.{20}/s }).waitFor();
   meanwhile();
   await reply.getByRole("button", { name: "Retry" }).waitFor();
   return reply.innerText();
