@@ -179,11 +179,17 @@ class HouseTest {
                     "codec.prefix",
                     "codec.wire");
         }
+        may("codec.serving", "codec.metainfo");
         may("codec.serving.world", "codec.expert", "codec.metainfo", "codec.serving", "codec.sim");
         may("bench.scale", "codec.serving.world");
-        for (String user : List.of("coordinator", "guard", "inferencestage", "api.routing", "client")) {
+        for (String user :
+                List.of("coordinator", "guard", "inferencestage", "api.routing", "api.generation", "client")) {
             may("verticles." + user, "codec.serving");
         }
+        may("verticles.api.routing", "bridge.model.text.reply", "verticles.driver");
+        may("verticles.client", "verticles.bus", "verticles.driver");
+        may("verticles.bus", "codec.dht");
+        may("verticles.launcher", "verticles.api.routing");
         may("codec.command", "codec.base", "codec.metainfo", "codec.wire");
 
         may("bridge.kernel", "codec.base", "codec.gguf");
