@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -11,18 +12,33 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import shoal.codec.audit.Checkpoints.Effect;
 import shoal.codec.audit.Checkpoints.Input;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.LayerRange;
+import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.CheckOutcome;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.PlainSurroundings;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
 
-/** Answers in seeded worlds: a stage begins to lie at some token, checks come late or unclear, and the client may meet a stop text. */
+/** Answers of the real {@link Engine} in seeded worlds: a stage begins to lie at some token, checks come late or unclear, and the client may meet a stop text. */
 class CheckpointsSimTest {
-    private static final int LIE = -1;
+    private static final int LIE = 999;
+    private static final int END = 1000;
 
     @Test
     void theClientGetsTheRightTextOrIsToldOfALieWithinTheBound() {
@@ -55,25 +71,25 @@ class CheckpointsSimTest {
         assertEquals(List.of(new Effect.Fail("the answer could not be checked: it does not sign")), others);
     }
 
-    private static final class World {
+    /** The stage says the index of each token, until it lies. */
+    private static final class World extends PlainSurroundings {
         final Random random;
         final int interval;
         final boolean holds;
         final int percent;
         final int length;
-        final boolean endsItself;
         final int stopAt;
         final AuditDraw draw;
-        final Checkpoints machine;
-        final Frame.StageEntry stage = new Frame.StageEntry(new NodeId(Hash256.ZERO), new LayerRange(0, 0));
-        final List<Integer> made = new ArrayList<>();
+        final Engine engine;
+        final Pipeline pipeline = pipeline(Epoch.FIRST, IntStream.of(0));
         final List<Integer> client = new ArrayList<>();
+        final ArrayDeque<EngineInput> inputs = new ArrayDeque<>();
+        final ArrayDeque<BatchHead> batches = new ArrayDeque<>();
+        final ArrayDeque<EngineEffect.Check> checks = new ArrayDeque<>();
         int liesFrom;
         int unclear = 3;
-        int good;
-        boolean generates = true;
+        int confirmed;
         boolean caught;
-        Effect.@Nullable Check check;
 
         @Nullable String outcome;
 
@@ -83,95 +99,100 @@ class CheckpointsSimTest {
             holds = random.nextBoolean();
             percent = holds ? 100 : 1 + random.nextInt(100);
             length = random.nextInt(120);
-            endsItself = length == 0 || random.nextBoolean();
             stopAt = 1 + random.nextInt(300);
             liesFrom = random.nextInt(200);
             draw = new AuditDraw(percent, random);
-            machine = new Checkpoints(
-                    new Checkpoints.Settings(interval, holds ? 0 : 2 * interval, length + (endsItself ? 1 : 0)));
+            var scheduling = new Scheduler.Settings(1, 1, 1, 0, Duration.ofMinutes(1));
+            engine = new Engine(
+                    7,
+                    settings(Set.of(END), scheduling, new EngineSettings.Auditing(true, interval, holds)),
+                    this,
+                    new Journal(),
+                    () -> 1,
+                    0);
         }
 
         String run() {
+            feed(new EngineInput.Move(pipeline, true));
+            feed(joined(7, pipeline));
+            int most = length + (length == 0 || random.nextBoolean() ? 1 : 0);
+            feed(new EngineInput.Submit(
+                    Request.generation(1, "", Request.Audience.STREAM, Set.of(), List.of(1), most, Sampling.GREEDY)));
             while (outcome == null) {
-                assertTrue(generates || check != null, "it waits for nothing");
-                if (generates && (check == null || random.nextInt(4) > 0)) {
-                    generate();
+                assertFalse(batches.isEmpty() && checks.isEmpty(), "it waits for nothing");
+                if (!batches.isEmpty() && (checks.isEmpty() || random.nextInt(4) > 0)) {
+                    feed(sampled(
+                            id(0),
+                            batches.remove(),
+                            position -> position > length ? END : position > liesFrom ? LIE : position - 1));
                 } else {
-                    answer();
+                    EngineEffect.Check asked = checks.remove();
+                    feed(new EngineInput.Checked(asked, answer(asked)));
                 }
             }
             return outcome;
         }
 
-        void generate() {
-            if (made.size() == length) {
-                generates = false;
-                feed(new Input.Ended(endsItself ? Frame.StopReason.EOS : Frame.StopReason.LENGTH));
-            } else {
-                made.add(made.size() >= liesFrom ? LIE : made.size());
-                feed(new Input.Token(made.getLast()));
-            }
-        }
-
-        void answer() {
-            Effect.Check asked = check;
-            check = null;
-            assertTrue(asked.count() <= made.size());
+        CheckOutcome answer(EngineEffect.Check asked) {
+            Frame.StageEntry stage = pipeline.entries().getFirst();
             if (unclear > 0 && random.nextInt(10) == 0) {
                 unclear--;
-                feed(new Input.Unclear(asked.ticket(), "a stage is lost"));
-            } else if (!draw.draw(stage)) {
-                feed(new Input.Passed(asked.ticket(), good));
-            } else if (made.subList(0, asked.count()).contains(LIE)) {
-                liesFrom = Integer.MAX_VALUE;
-                caught = true;
-                feed(new Input.Spoiled("a node lied"));
-            } else {
-                draw.confirmed(stage);
-                good = asked.count();
-                feed(new Input.Passed(asked.ticket(), good));
+                return new CheckOutcome.Unclear("a stage is lost", List.of());
             }
+            if (draw.draw(stage)) {
+                if (asked.tokens().contains(LIE)) {
+                    liesFrom = Integer.MAX_VALUE;
+                    caught = true;
+                    return new CheckOutcome.Spoiled("a node lied", List.of());
+                }
+                draw.confirmed(stage);
+                confirmed = asked.tokens().size() - 1;
+            }
+            return new CheckOutcome.Passed(List.of(), List.of(), confirmed, END);
         }
 
-        void feed(Input input) {
-            boolean enough = false;
-            for (Effect effect : List.copyOf(machine.handle(input, 0))) {
-                switch (effect) {
-                    case Effect.Check asked -> check = asked;
-                    case Effect.Deliver(int index) -> {
-                        if (client.size() < stopAt) {
-                            assertEquals(client.size(), index);
-                            client.add(made.get(index));
-                            enough = client.size() == stopAt;
-                            int bound = holds ? 0 : (AuditDraw.certainWithin(percent) + 1) * interval;
-                            assertTrue(Collections.frequency(client, LIE) <= bound, client::toString);
+        void feed(EngineInput input) {
+            inputs.add(input);
+            while (!inputs.isEmpty() || engine.deadlineNanos() == 0) {
+                for (EngineEffect effect :
+                        engine.handle(inputs.isEmpty() ? new EngineInput.Tick() : inputs.remove(), 0)) {
+                    switch (effect) {
+                        case EngineEffect.Send(long _, Epoch _, NodeId _, Frame.TokenBatch batch) ->
+                            batches.add(batch.head());
+                        case EngineEffect.Check asked -> checks.add(asked);
+                        case EngineEffect.BeginAudit wish -> {
+                            checks.clear();
+                            inputs.add(new EngineInput.AuditBegun(wish.session()));
                         }
-                    }
-                    case Effect.Redo(int count) -> {
-                        assertFalse(made.subList(0, count).contains(LIE));
-                        made.subList(count, made.size()).clear();
-                        good = count;
-                        generates = true;
-                        check = null;
-                    }
-                    case Effect.Stop() -> generates = false;
-                    case Effect.Finish(var _, int count) -> {
-                        assertEquals(Math.min(length, stopAt), count);
-                        assertEquals(count, client.size());
-                        assertFalse(caught && client.contains(LIE));
-                        outcome = client.contains(LIE) ? "missed" : caught ? "redone" : "right";
-                    }
-                    case Effect.Fail(String message) -> {
-                        assertTrue(
-                                message.contains("wrong from its token " + (client.indexOf(LIE) + 1) + " on"), message);
-                        outcome = "told";
+                        case EngineEffect.Tell(long _, RequestEvent event) -> hear(event);
+                        default -> {}
                     }
                 }
             }
-            if (enough) {
-                feed(new Input.Enough(stopAt));
-            } else if (machine.deadlineNanos() == 0) {
-                feed(new Input.Tick());
+        }
+
+        void hear(RequestEvent event) {
+            switch (event) {
+                case RequestEvent.Token token
+                when client.size() < stopAt -> {
+                    assertEquals(client.size(), token.index());
+                    client.add(token.token().id());
+                    int bound = holds ? 0 : (AuditDraw.certainWithin(percent) + 1) * interval;
+                    assertTrue(Collections.frequency(client, LIE) <= bound, client::toString);
+                    if (client.size() == stopAt) {
+                        inputs.add(new EngineInput.Enough(1, stopAt));
+                    }
+                }
+                case RequestEvent.Finished _ -> {
+                    assertEquals(Math.min(length, stopAt), client.size());
+                    assertFalse(caught && client.contains(LIE));
+                    outcome = client.contains(LIE) ? "missed" : caught ? "redone" : "right";
+                }
+                case RequestEvent.Failed(ErrorCode _, String message) -> {
+                    assertTrue(message.contains("wrong from its token " + (client.indexOf(LIE) + 1) + " on"), message);
+                    outcome = "told";
+                }
+                default -> {}
             }
         }
     }

@@ -26,7 +26,7 @@ final class GrowingSwarmTest {
         var world = new UpkeepWorld(1, LAYERS, false, new Upkeep.Settings(1, true, null), privacy);
         world.join(memory);
         world.run(5);
-        world.answers = 1;
+        world.answers(1);
         return world;
     }
 
@@ -92,12 +92,12 @@ final class GrowingSwarmTest {
     void layersSpreadUnderLastingLoadAndLeaveAFarNodeAfterIt() {
         UpkeepWorld world = alone(MODEL, Privacy.NONE);
         world.join(MODEL).distanceNanos = FAR_NANOS;
-        world.answers = 64;
+        world.answers(64);
         world.run(20);
         assertEquals(1, nodes(world).size(), "a burst moves nothing");
         world.run(60);
         assertEquals(2, nodes(world).size());
-        world.answers = 1;
+        world.answers(1);
         world.run(80);
         assertEquals(List.of(UpkeepWorld.id(0)), nodes(world));
     }

@@ -41,8 +41,7 @@ class RunAheadSimTest {
     }
 
     private static double withoutGuesses(ServingWorld world) {
-        world.hasStrangers = true;
-        world.runsAhead = false;
+        world.drafts = false;
         return tokensPerSecond(world);
     }
 

@@ -34,7 +34,7 @@ final class SelfHealingTest {
         IntStream.range(0, nodes).forEach(_ -> world.join(NODE_MEMORY));
         world.run(10);
         assertTrue(world.serves(), "seed " + seed);
-        world.answers = 1;
+        world.answers(1);
         return world;
     }
 
@@ -106,8 +106,8 @@ final class SelfHealingTest {
         Node last = world.nodes.getFirst();
         last.leave();
         world.run(20);
-        assertTrue(world.upkeep.accepting() == null && world.flowing != null && !last.relieved);
-        world.answers = 0;
+        assertTrue(world.upkeep.accepting() == null && world.answers() == 1 && !last.relieved);
+        world.answers(0);
         world.run(1);
         assertTrue(last.relieved);
         world.join(NODE_MEMORY);
@@ -205,7 +205,7 @@ final class SelfHealingTest {
         var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(1, true, null), privacy);
         Node stays = world.join(250);
         for (int event = 0; event < 30; event++) {
-            world.answers = world.random.nextInt(3) * world.random.nextInt(5);
+            world.answers(world.random.nextInt(3) * world.random.nextInt(5));
             List<Node> others = world.nodes.stream()
                     .filter(node -> node != stays && node.alive && !node.leaving)
                     .toList();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,11 +14,23 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.command.Result;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.PlainSurroundings;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.RequestFeature;
 import shoal.codec.serving.world.HashModel;
 import shoal.codec.serving.world.StageModel;
 import shoal.codec.sim.SimMachine;
@@ -25,12 +38,15 @@ import shoal.codec.sim.Simulation;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
+import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
-/** A coordinator, the machines of its stages, and what lies between them, in virtual time. */
-final class ServingWorld {
+/** The real {@link Engine} over stages whose times and faults a test sets, and a network that may lose, double and reorder frames. */
+final class ServingWorld extends PlainSurroundings {
+    private static final long NUMBER = 7;
     final Simulation simulation;
     final RandomGenerator random;
     final Scheduler scheduler;
@@ -43,6 +59,9 @@ final class ServingWorld {
 
     /** What the draft block takes for one guess; 0 for a model without one. */
     int guessMicros;
+
+    /** Whether requests want drafts. */
+    boolean drafts = true;
 
     int frameTokens = BatchHead.MAX_TOKENS;
 
@@ -101,9 +120,10 @@ final class ServingWorld {
     int slowStages;
     int longestStageMicros;
 
-    private final Pace pace = new Pace();
+    private final Set<Integer> endsOfNextRequest = new HashSet<>();
     private final int stages;
-    private final SimMachine<Scheduler.Input, Scheduler.Effect> driver;
+    private final List<NodeId> ids;
+    private final SimMachine<EngineInput, EngineEffect> driver;
     private final StageModel[] machines;
     private final long[] busyUntil;
     private final Map<String, Long> lastArrival = new HashMap<>();
@@ -136,10 +156,18 @@ final class ServingWorld {
 
     ServingWorld(long seed, int stages, Scheduler.Settings settings) {
         this.stages = stages;
+        ids = IntStream.range(0, stages).mapToObj(PlainSurroundings::id).toList();
         simulation = Simulation.of(seed);
         random = simulation.random("world", 0);
-        scheduler = new Scheduler(7, settings, this::guess).reportingCacheHits();
-        driver = simulation.drive(scheduler, new Scheduler.Input.Tick(), this::carryOut);
+        var engine = new Engine(
+                NUMBER,
+                settings(endsOfNextRequest, settings, new EngineSettings.Auditing(false, 8, false)),
+                this,
+                new Journal(),
+                () -> 1,
+                0);
+        scheduler = engine.load().scheduler();
+        driver = simulation.drive(engine, new EngineInput.Tick(), this::carryOut);
         machines = new StageModel[stages];
         busyUntil = new long[stages];
     }
@@ -149,7 +177,8 @@ final class ServingWorld {
     }
 
     /** What the model will say, but for some tokens. */
-    private int[] guess(int[] tokens, int most) {
+    @Override
+    public int[] draft(int[] tokens, int most) {
         for (Answer answer : answers.values()) {
             List<Integer> prompt = answer.request.tokens();
             boolean isIts = tokens.length >= prompt.size();
@@ -185,8 +214,10 @@ final class ServingWorld {
         draftBusyUntil = Math.max(draftBusyUntil, simulation.nowNanos()) + 1000L * draftMicros * wish.most();
         simulation.at(
                 draftBusyUntil,
-                () -> driver.feed(new Scheduler.Input.Guessed(
-                        wish.session(), wish.line(), wish.tokens().size(), guesses)));
+                () -> driver.feed(new EngineInput.Drafted(
+                        NUMBER,
+                        new Scheduler.Input.Guessed(
+                                wish.session(), wish.line(), wish.tokens().size(), guesses))));
     }
 
     /** The second of four stages has attention layers only. */
@@ -215,7 +246,7 @@ final class ServingWorld {
                                         .map(Frame.SampledToken::token))
                         .flatMapToInt(part -> part.mapToInt(Integer::intValue))
                         .toArray();
-                int[] guessed = Arrays.copyOf(guess(tokens, slice.guesses()), slice.guesses());
+                int[] guessed = Arrays.copyOf(draft(tokens, slice.guesses()), slice.guesses());
                 guesses.add(new Frame.Guess(
                         slice.session(), Arrays.stream(guessed).boxed().toList()));
             }
@@ -226,6 +257,7 @@ final class ServingWorld {
 
     /** All stages come up. */
     void start() {
+        hasStrangers &= stages > 2; // The first and the last stage see token ids.
         for (int slot = 0; slot < stages; slot++) {
             machines[slot] = machine(slot);
         }
@@ -267,7 +299,25 @@ final class ServingWorld {
                 pictures);
         var answer = new Answer(request);
         answers.put(session, answer);
-        driver.feed(new Scheduler.Input.Submit(request));
+        endsOfNextRequest.retainAll(endTokens);
+        endsOfNextRequest.addAll(endTokens);
+        var features = EnumSet.of(RequestFeature.DRAFTS, RequestFeature.PROMPT_SCORES);
+        features.removeIf(feature -> !(feature == RequestFeature.DRAFTS ? drafts : scored));
+        driver.feed(new EngineInput.Submit(new Request(
+                session,
+                user,
+                Request.Audience.STREAM,
+                features,
+                prompt,
+                maxTokens,
+                sampling,
+                pictures,
+                Progress.NONE,
+                null,
+                List.of())));
+        if (!pictures.isEmpty()) {
+            driver.feed(new EngineInput.ImagesEncoded(session, (_, _, _) -> {}));
+        }
         return answer;
     }
 
@@ -276,11 +326,11 @@ final class ServingWorld {
     }
 
     void cancel(long session) {
-        driver.feed(new Scheduler.Input.Cancel(session));
+        driver.feed(new EngineInput.Abort(session, ErrorCode.CANCELLED, "its client has gone"));
     }
 
     void enough(long session) {
-        driver.feed(new Scheduler.Input.Enough(session));
+        driver.feed(new EngineInput.Enough(session, answers.get(session).tokens.size()));
     }
 
     boolean allOver() {
@@ -310,7 +360,7 @@ final class ServingWorld {
         recovering = true;
         proven = false;
         recoveries++;
-        driver.feed(new Scheduler.Input.Lost(message));
+        driver.feed(new EngineInput.Suspend(message));
         simulation.after(Duration.ofMillis(1 + random.nextInt(300)), () -> {
             var fresh = new TreeSet<Integer>();
             var held = new HashMap<Integer, CopiedPages>();
@@ -355,68 +405,84 @@ final class ServingWorld {
         for (StageModel machine : machines) {
             machine.join(epoch);
         }
-        var traits = new StageTraits(
-                snapshotPages == 0
-                        ? List.of()
-                        : Arrays.stream(machines)
-                                .map(machine -> new StageTraits.Room(pages, machine.recurrent ? snapshotPages : 0))
-                                .toList(),
-                frameTokens,
-                guessMicros > 0,
-                runsAhead,
-                hasStrangers);
-        driver.feed(new Scheduler.Input.Ready(epoch, stages, pages, fresh, held, tried, traits));
+        var accepted = new ArrayList<Result.TaskAccepted>();
+        for (int slot = 0; slot < stages; slot++) {
+            CopiedPages copied = held.getOrDefault(slot, CopiedPages.NONE);
+            accepted.add(new Result.TaskAccepted(
+                    NUMBER,
+                    slot,
+                    true,
+                    pages,
+                    fresh.contains(slot),
+                    "cpu",
+                    0,
+                    new Result.HeldCopies(copied.positions(), copied.nanosPerPosition()),
+                    0,
+                    machines[slot].recurrent ? snapshotPages : 0,
+                    guessMicros > 0,
+                    runsAhead));
+        }
+        driver.feed(new EngineInput.Move(pipeline(epoch, IntStream.range(0, stages)), tried));
+        driver.feed(new EngineInput.Joined(NUMBER, epoch, accepted));
     }
 
-    private void carryOut(Scheduler.Effect effect) {
+    @Override
+    public boolean trusts(NodeId node) {
+        return !hasStrangers || !node.equals(id(1));
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / frameTokens;
+    }
+
+    private void carryOut(EngineEffect effect) {
         switch (effect) {
-            case Scheduler.Effect.Send(Frame frame) -> {
+            case EngineEffect.Send(long _, Epoch _, NodeId node, Frame frame) -> {
                 if (frame instanceof Frame.TokenBatch(BatchHead head, List<Integer> tokens)) {
                     sent(head, tokens.size());
+                } else if (frame instanceof Frame.Replay(BatchHead head)) {
+                    sent(head, 0);
                 }
-                toStage(-1, 0, frame);
+                toStage(-1, ids.indexOf(node), frame);
             }
-            case Scheduler.Effect.SendAgain(Frame.Replay replay) -> {
-                sent(replay.head(), 0);
-                toStage(-1, replay.head().stage(), replay);
+            case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
+            case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish) -> guessLater(wish);
+            case EngineEffect.RestorePrefix wish ->
+                driver.feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0));
+            case EngineEffect.Slow _ -> slowStages++;
+            case EngineEffect.Proven(Epoch of) -> {
+                assertEquals(epoch, of);
+                proven = true;
             }
-            case Scheduler.Effect.Release(Frame.Release release) -> {
-                for (int slot = 0; slot < stages; slot++) {
-                    toStage(-1, slot, release);
-                }
-            }
-            case Scheduler.Effect.Guess wish -> guessLater(wish);
-            case Scheduler.Effect.PromptRead read -> {
-                Answer answer = answers.get(read.session());
+            case EngineEffect.Trouble(Epoch _, String message) -> recover(message);
+            default -> {}
+        }
+    }
+
+    private void hear(long session, RequestEvent event) {
+        Answer answer = answers.get(session);
+        switch (event) {
+            case RequestEvent.PromptRead read -> {
                 assertEquals(List.of(), answer.tokens, "tokens before the prompt was read");
                 answer.cached = read.cached();
                 read.scores().forEach(score -> answer.scores.add(score.logProbability()));
             }
-            case Scheduler.Effect.Emit(long session, int token, float _, List<?> _, SamplingState _) -> {
-                Answer answer = answers.get(session);
+            case RequestEvent.Token token -> {
                 assertEquals("", answer.end, "a token after the end of " + session);
-                answer.tokens.add(token);
+                answer.tokens.add(token.token().id());
                 answer.times.add(simulation.nowNanos());
             }
-            case Scheduler.Effect.Finish(long session, Frame.StopReason reason) -> end(session, reason.name());
-            case Scheduler.Effect.Fail(long session, ErrorCode code, String message) ->
-                end(session, code + ": " + message);
-            case Scheduler.Effect.Proven(Epoch of) -> {
-                assertEquals(epoch, of);
-                proven = true;
-            }
-            case Scheduler.Effect.Trouble(Epoch of, String message) -> {
-                if (of.equals(epoch)) {
-                    recover(message);
-                }
-            }
+            case RequestEvent.Finished whole -> end(session, whole.reason().name());
+            case RequestEvent.Failed(ErrorCode code, String message) -> end(session, code + ": " + message);
+            default -> {}
         }
     }
 
     private void sent(BatchHead head, int tokens) {
         underWay.add(head.number());
         heads.put(head.number(), head);
-        assertTrue(head.tokenCount() <= frameTokens, "a frame is too large");
+        assertTrue(head.tokenCount() <= frameTokens || stages == 1, "a frame is too large");
         mostUnderWay = Math.max(mostUnderWay, underWay.size());
         mostAhead = Math.max(mostAhead, (int) underWay.stream()
                 .filter(number -> heads.get(number).slices().getFirst().unverified() > 0)
@@ -456,6 +522,7 @@ final class ServingWorld {
 
     private void toStage(int from, int slot, Frame frame) {
         StageModel machine = machines[slot];
+        Consumer<Frame> back = result -> toCoordinator(slot, result);
         Epoch now = epoch;
         send(
                 from,
@@ -464,8 +531,12 @@ final class ServingWorld {
                     if (!machine.alive) {
                         return;
                     }
+                    if (frame instanceof Frame.Barrier) {
+                        back.accept(frame);
+                        return;
+                    }
                     if (!(frame instanceof Frame.TokenBatch || frame instanceof Frame.Activation)) {
-                        machine.take(frame, 0, next -> toStage(slot, slot + 1, next), this::toCoordinator);
+                        machine.take(frame, 0, next -> toStage(slot, slot + 1, next), back);
                         return;
                     }
                     int micros = micros(
@@ -474,7 +545,7 @@ final class ServingWorld {
                     busyUntil[slot] = Math.max(busyUntil[slot], simulation.nowNanos()) + 1000L * micros;
                     simulation.at(busyUntil[slot], () -> {
                         if (machine.alive) {
-                            machine.take(frame, micros, next -> toStage(slot, slot + 1, next), this::toCoordinator);
+                            machine.take(frame, micros, next -> toStage(slot, slot + 1, next), back);
                         }
                     });
                 },
@@ -490,23 +561,19 @@ final class ServingWorld {
         return (int) (noise == 0 ? micros : micros * (1 + random.nextDouble(noise)));
     }
 
-    private void toCoordinator(Frame frame) {
+    private void toCoordinator(int slot, Frame frame) {
         send(
                 stages,
                 -1,
                 () -> {
-                    switch (frame) {
-                        case Frame.TokensSampled result -> {
-                            underWay.remove(result.microBatch());
-                            driver.feed(new Scheduler.Input.Done(withGuesses(result)));
-                            slowStages += pace.look(scheduler.load()).size();
-                        }
-                        case Frame.StageFailed failure -> {
-                            underWay.remove(failure.microBatch());
-                            driver.feed(new Scheduler.Input.Failed(failure));
-                        }
-                        default -> throw new AssertionError("the coordinator got " + frame);
+                    if (frame instanceof Frame.TokensSampled result) {
+                        underWay.remove(result.microBatch());
+                    } else if (frame instanceof Frame.StageFailed failure) {
+                        underWay.remove(failure.microBatch());
                     }
+                    driver.feed(new EngineInput.Heard(
+                            ids.get(slot),
+                            frame instanceof Frame.TokensSampled result ? withGuesses(result) : (FromStage) frame));
                 },
                 epoch);
     }

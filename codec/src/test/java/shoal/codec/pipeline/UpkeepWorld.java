@@ -3,31 +3,47 @@ package shoal.codec.pipeline;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Hash256;
+import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.CoordinatorEffect;
+import shoal.codec.serving.CoordinatorInput;
+import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.PlainSurroundings;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
+import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Sampling;
 
 /**
- * Machines in virtual time around the real {@link Upkeep}, {@link Liveness} and planner. Loading and canaries take their time, a node
+ * Machines in virtual time around the real {@link Coordinator}, {@link Liveness} and planner. Loading and canaries take their time, a node
  * refuses layers that it has no memory for, and every effect is checked against what the nodes really hold.
  */
-final class UpkeepWorld {
+final class UpkeepWorld extends PlainSurroundings {
     static final long LAYER_BYTES = 100;
     private static final NodeId COORDINATOR = id(-1);
 
@@ -40,17 +56,19 @@ final class UpkeepWorld {
     /** Pairs of nodes that do not reach each other. */
     final Set<Set<NodeId>> parted = new HashSet<>();
 
-    /** Answers that run or wait. */
-    int answers;
+    private final Deque<Long> answers = new ArrayDeque<>();
 
-    /** The way on which answers make progress; null while they wait. */
-    @Nullable Way flowing;
+    /** How many answers are to run or wait. */
+    private int demand;
+
+    private final Coordinator coordinator;
+    private final Map<Epoch, Way> ways = new HashMap<>();
 
     int failovers;
     String waiting = "";
     private final ModelParts parts;
     private final boolean split;
-    private final SimMachine<UpkeepInput, UpkeepEffect> driver;
+    private final SimMachine<CoordinatorInput, CoordinatorEffect> driver;
 
     final class Node {
         final NodeId id = id(nodes.size());
@@ -92,7 +110,7 @@ final class UpkeepWorld {
                     });
                 case Liveness.Effect.Lost(String why) -> {
                     known = false;
-                    driver.feed(new UpkeepInput.Went(id, why));
+                    feed(new UpkeepInput.Went(id, why));
                 }
                 case Liveness.Effect.Back() -> come();
             }
@@ -100,9 +118,10 @@ final class UpkeepWorld {
 
         private void come() {
             known = true;
-            driver.feed(new UpkeepInput.Came(member()));
+            feed(new UpkeepInput.Came(member()));
+            driver.feed(new CoordinatorInput.Election(new Succession.Input.Reported(id, null)));
             if (leaving) {
-                driver.feed(new UpkeepInput.WantsToLeave(id));
+                feed(new UpkeepInput.WantsToLeave(id));
             }
         }
 
@@ -125,21 +144,17 @@ final class UpkeepWorld {
         /** Its connections close, and it never answers again. It has no trip-wire, and its process goes on. */
         void remove() {
             alive = false;
-            Way broken = flowing;
-            if (broken != null && broken.runsOn(id)) {
-                flowing = null;
-                driver.feed(new UpkeepInput.Faulty(broken.epoch()));
-            }
+            driver.feed(new EngineInput.Disconnected(id, "it is removed"));
         }
 
         void leave() {
             leaving = true;
-            driver.feed(new UpkeepInput.WantsToLeave(id));
+            feed(new UpkeepInput.WantsToLeave(id));
         }
 
         void slowDown() {
             layerNanos *= 10;
-            driver.feed(new UpkeepInput.Slow(id));
+            feed(new UpkeepInput.Slow(id));
         }
 
         boolean computes() {
@@ -160,14 +175,38 @@ final class UpkeepWorld {
                 .mapToObj(layer -> new LayerRange(layer, layer))
                 .toList();
         parts = new ModelParts(ranges, Collections.nCopies(layers, LAYER_BYTES), CutCosts.NONE, privacy);
-        upkeep = new Upkeep(settings, () -> answers);
-        driver = simulation.drive(upkeep, new UpkeepInput.Tick(), this::carryOut);
-        driver.feed(new UpkeepInput.Found(parts, split ? ranges : List.of(new LayerRange(0, layers - 1))));
-        driver.feed(new UpkeepInput.Work());
+        EngineSettings engine = settings(
+                Set.of(),
+                new Scheduler.Settings(1, 64, 64, 0, Duration.ofMinutes(1)),
+                new EngineSettings.Auditing(false, 8, false));
+        coordinator = new Coordinator(new Coordinator.Settings(engine, settings, null), this);
+        upkeep = coordinator.upkeep();
+        driver = simulation.drive(coordinator, new EngineInput.Tick(), this::carryOut);
+        feed(new UpkeepInput.Found(parts, split ? ranges : List.of(new LayerRange(0, layers - 1))));
+        driver.feed(new CoordinatorInput.Election(new Succession.Input.Begin(true)));
     }
 
-    static NodeId id(int number) {
-        return new NodeId(Hash256.sha256(("node " + number).getBytes(StandardCharsets.UTF_8)));
+    /** So many clients ask for answers that never end, as soon as requests are taken. */
+    void answers(int count) {
+        demand = count;
+        while (answers.size() > count) {
+            driver.feed(new EngineInput.Abort(answers.remove(), ErrorCode.CANCELLED, "its client has gone"));
+        }
+        while (answers.size() < count && coordinator.accepting() != null) {
+            answers.add(nextId());
+            driver.feed(new EngineInput.Submit(Request.generation(
+                    answers.getLast(), "", Request.Audience.STREAM, Set.of(), List.of(1), 100_000, Sampling.GREEDY)));
+        }
+    }
+
+    int answers() {
+        return coordinator.requestCount();
+    }
+
+    @Override
+    public Pipeline pipeline(Way route) {
+        ways.put(route.epoch(), route);
+        return super.pipeline(route);
     }
 
     /** The node comes at the next instant, so that the caller can still describe it. */
@@ -182,7 +221,7 @@ final class UpkeepWorld {
     }
 
     void feed(UpkeepInput input) {
-        driver.feed(input);
+        driver.feed(new CoordinatorInput.Placement(input));
     }
 
     Node node(NodeId id) {
@@ -191,7 +230,7 @@ final class UpkeepWorld {
 
     /** Whether answers go on, through nodes that are really alive. */
     boolean serves() {
-        return flowing != null && flowing.equals(upkeep.ready()) && works(flowing);
+        return upkeep.ready() != null && works(upkeep.ready());
     }
 
     void run(int seconds) {
@@ -211,6 +250,22 @@ final class UpkeepWorld {
         });
     }
 
+    private void carryOut(CoordinatorEffect effect) {
+        switch (effect) {
+            case CoordinatorEffect.Placement(UpkeepEffect wish) -> carryOut(wish);
+            case CoordinatorEffect.Ready(UpkeepEffect.Use(Way way, Standing _)) -> {
+                assertTrue(
+                        used.isEmpty() || used.getLast().epoch().compareTo(way.epoch()) < 0, "an epoch is used twice");
+                used.add(way);
+                answers(demand);
+            }
+            case EngineEffect.Join wish -> driver.feed(joined(wish.engine(), wish.pipeline()));
+            case EngineEffect.Send(long _, Epoch _, NodeId _, Frame.TokenBatch batch) -> fly(batch.head());
+            case EngineEffect.Tell(long request, RequestEvent.End _) -> answers.remove(request);
+            default -> {}
+        }
+    }
+
     private void carryOut(UpkeepEffect effect) {
 
         switch (effect) {
@@ -228,29 +283,17 @@ final class UpkeepWorld {
                         "layers that compute are dropped");
                 later(1, 20, () -> {
                     node(id).loaded.remove(layers);
-                    driver.feed(new UpkeepInput.Loaded(ticket));
+                    feed(new UpkeepInput.Loaded(ticket));
                 });
-            }
-            case UpkeepEffect.Try(Way way, Duration patience) -> {
-                fly(way, false);
-                simulation.after(patience, () -> driver.feed(new UpkeepInput.NotPassed(way.epoch(), "too late")));
-            }
-            case UpkeepEffect.TryWithAnswers(Way way) -> fly(way, true);
-            case UpkeepEffect.Use(Way way, Standing _) -> {
-                assertTrue(
-                        used.isEmpty() || used.getLast().epoch().compareTo(way.epoch()) < 0, "an epoch is used twice");
-                used.add(way);
-                flowing = way;
-            }
-            case UpkeepEffect.Suspend(Way way, String why) -> {
-                flowing = way.equals(flowing) ? null : flowing;
-                failovers += why.contains("which ran layers") ? 1 : 0;
             }
             case UpkeepEffect.StandBy(var spares) -> {
                 for (int stage = 0; stage < spares.size(); stage++) {
                     assertTrue(spares.get(stage) == null
                             || parts.allows(
-                                    spares.get(stage), used.getLast().cut().get(stage)));
+                                    spares.get(stage),
+                                    upkeep.accepting() == null
+                                            ? used.getLast().cut().get(stage)
+                                            : upkeep.accepting().cut().get(stage)));
                 }
             }
             case UpkeepEffect.Watch(Set<NodeId> close) ->
@@ -266,11 +309,8 @@ final class UpkeepWorld {
                 }
             }
             case UpkeepEffect.Waiting(String reason) -> waiting = reason;
-            case UpkeepEffect.Discover _,
-                    UpkeepEffect.Distrust _,
-                    UpkeepEffect.Introduce _,
-                    UpkeepEffect.Covered _,
-                    UpkeepEffect.Note _ -> {}
+            case UpkeepEffect.Note(boolean _, String text) -> failovers += text.contains("which ran layers") ? 1 : 0;
+            default -> {}
         }
     }
 
@@ -280,7 +320,7 @@ final class UpkeepWorld {
         assertTrue(parts.allows(node.id, layers), "a stranger is given private layers");
         boolean here = node.loaded.contains(layers);
         if (!here) {
-            later(50, 200, () -> driver.feed(new UpkeepInput.Usable(load.ticket())));
+            later(50, 200, () -> feed(new UpkeepInput.Usable(load.ticket())));
         }
         whenAlive(node, here ? 1 : 200, here ? 2 : 1500, () -> {
             long taken = node.loaded.stream()
@@ -288,13 +328,13 @@ final class UpkeepWorld {
                     .mapToLong(parts::weights)
                     .sum();
             if (!here && node.diskIsFull) {
-                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "its disk is full", ErrorCode.INTERNAL));
+                feed(new UpkeepInput.NotLoaded(load.ticket(), "its disk is full", ErrorCode.INTERNAL));
             } else if (!here && taken + parts.weights(layers) > node.memory - node.occupied - node.context) {
-                driver.feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
+                feed(new UpkeepInput.NotLoaded(load.ticket(), "it is full", ErrorCode.MEMORY));
             } else {
                 node.loaded.add(layers);
                 node.measured = true;
-                driver.feed(new UpkeepInput.Loaded(load.ticket()));
+                feed(new UpkeepInput.Loaded(load.ticket()));
             }
         });
     }
@@ -310,13 +350,14 @@ final class UpkeepWorld {
         });
     }
 
-    /** A canary that goes with the answers waits for layers that still come. Nothing tells of one that is lost. */
-    private void fly(Way way, boolean waits) {
-        later(10, 100, () -> {
+    /** A micro-batch waits for layers that still come. Nothing tells of one that is lost. Answers are slow, which saves events. */
+    private void fly(BatchHead head) {
+        Way way = ways.get(head.epoch());
+        later(10, way.equals(upkeep.ready()) ? 2000 : 100, () -> {
             if (works(way)) {
-                driver.feed(new UpkeepInput.Passed(way.epoch()));
-            } else if (waits && upkeep.epoch().equals(way.epoch())) {
-                fly(way, true);
+                driver.feed(sampled(way.nodes().get(head.lastStage()), head, _ -> 5));
+            } else if (upkeep.epoch().equals(way.epoch()) || way.equals(upkeep.ready())) {
+                fly(head);
             }
         });
     }
@@ -325,7 +366,7 @@ final class UpkeepWorld {
             List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without, boolean withContext) {
         nodes.stream()
                 .filter(node -> node.known && node.alive)
-                .forEach(node -> driver.feed(new UpkeepInput.Described(node.member())));
+                .forEach(node -> feed(new UpkeepInput.Described(node.member())));
         List<PlacementPlanner.Candidate> candidates = nodes.stream()
                 .filter(node -> node.known && !node.leaving && node.unfit.isEmpty() && !node.id.equals(without))
                 .map(node -> new PlacementPlanner.Candidate(
@@ -377,7 +418,7 @@ final class UpkeepWorld {
                 }
             }
         }
-        driver.feed(new UpkeepInput.NotPlanned(wish.ticket(), refusal, true));
+        feed(new UpkeepInput.NotPlanned(wish.ticket(), refusal, true));
     }
 
     private void improve(UpkeepEffect.Improve wish) {
@@ -394,7 +435,7 @@ final class UpkeepWorld {
                     parts.ranges(),
                     Moving.choose(question, PlacementPlanner.place(question), new Placement(now)));
         } catch (PlacementPlanner.NoPlacementException tooFew) {
-            driver.feed(new UpkeepInput.NotPlanned(wish.ticket(), tooFew.getMessage(), true));
+            feed(new UpkeepInput.NotPlanned(wish.ticket(), tooFew.getMessage(), true));
         }
     }
 
@@ -411,6 +452,6 @@ final class UpkeepWorld {
                 computing.add(run.node());
             }
         }
-        driver.feed(new UpkeepInput.Planned(ticket, cut, computing, 0));
+        feed(new UpkeepInput.Planned(ticket, cut, computing, 0));
     }
 }

@@ -11,30 +11,19 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.codec.base.Contact;
-import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.command.Result;
-import shoal.codec.metainfo.InfoHash;
-import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
-import shoal.codec.pipeline.Way;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
-import shoal.codec.wire.Slice;
 
 /** What the cluster simulation does not do to an engine: frames from the wrong node, damaged weights, and faults of its own driver. */
-class EngineTest implements Surroundings {
+class EngineTest extends PlainSurroundings {
     private static final long NUMBER = 7;
 
     private final Engine engine = new Engine(
@@ -57,11 +46,6 @@ class EngineTest implements Surroundings {
     private boolean isHelped;
     private int epochs;
 
-    private static Contact node(int number) {
-        return new Contact(
-                new NodeId(Hash256.sha256(new byte[] {(byte) number})), List.of(new Endpoint("127.0.0.1", 9)));
-    }
-
     private void feed(EngineInput input) {
         effects.addAll(engine.handle(input, 0));
     }
@@ -76,34 +60,14 @@ class EngineTest implements Surroundings {
                 .toList();
     }
 
-    private Epoch move(int... nodes) {
-        var epoch = new Epoch(++epochs);
-        List<Pipeline.Hop> hops = IntStream.range(0, nodes.length)
-                .mapToObj(stage -> new Pipeline.Hop(
-                        new ModelManifest.Shard(
-                                stage,
-                                "shard.gguf",
-                                new LayerRange(stage, stage),
-                                Hash256.ZERO,
-                                new InfoHash(Hash256.ZERO),
-                                1),
-                        node(nodes[stage]),
-                        "native",
-                        ActivationType.BASELINE))
-                .toList();
-        feed(new EngineInput.Move(new Pipeline(epoch, hops), true));
-        return epoch;
+    private Pipeline move(int... nodes) {
+        Pipeline to = pipeline(new Epoch(++epochs), IntStream.of(nodes));
+        feed(new EngineInput.Move(to, true));
+        return to;
     }
 
     private void place(int... nodes) {
-        Epoch epoch = move(nodes);
-        feed(new EngineInput.Joined(
-                NUMBER,
-                epoch,
-                IntStream.range(0, nodes.length)
-                        .mapToObj(stage -> new Result.TaskAccepted(
-                                NUMBER, stage, true, 256, true, "cpu", 0, Result.HeldCopies.NONE, 0, 0, false, true))
-                        .toList()));
+        feed(joined(NUMBER, move(nodes)));
     }
 
     private void submit(long id, int promptTokens) {
@@ -112,16 +76,7 @@ class EngineTest implements Surroundings {
     }
 
     private void sample(int node, int microBatch) {
-        BatchHead head = all(Frame.TokenBatch.class).get(microBatch).head();
-        List<Frame.SampledToken> tokens = head.slices().stream()
-                .filter(Slice::sample)
-                .map(slice ->
-                        new Frame.SampledToken(slice.session(), slice.end(), 5, 0, List.of(), SamplingState.START))
-                .toList();
-        feed(new EngineInput.Heard(
-                node(node).id(),
-                new Frame.TokensSampled(
-                        NUMBER, head.epoch(), head.number(), Collections.nCopies(head.lastStage() + 1, 1), tokens)));
+        feed(sampled(id(node), all(Frame.TokenBatch.class).get(microBatch).head(), _ -> 5));
     }
 
     private List<ErrorCode> failures() {
@@ -144,10 +99,10 @@ class EngineTest implements Surroundings {
     @Test
     void eachStageIsToldItsPreviousStageAndWhoseReplicasCount() {
         place(1, 2);
-        feed(new EngineInput.Spares(Arrays.asList(null, node(3))));
+        feed(new EngineInput.Spares(Arrays.asList(null, contact(id(3)))));
         move(1, 3);
         assertEquals(
-                List.of(new Command.Senders(null, null), new Command.Senders(node(1).id(), node(2).id())),
+                List.of(new Command.Senders(null, null), new Command.Senders(id(1), id(2))),
                 all(EngineEffect.Join.class).getLast().tasks().stream()
                         .map(Command.ExecuteTask::senders)
                         .toList());
@@ -160,7 +115,7 @@ class EngineTest implements Surroundings {
         move(1, 3);
         feed(new EngineInput.Close(ErrorCode.NOT_READY, "it steps down"));
         assertEquals(
-                Set.of(node(1).id(), node(2).id(), node(3).id()),
+                Set.of(id(1), id(2), id(3)),
                 all(EngineEffect.CloseStage.class).stream()
                         .map(EngineEffect.CloseStage::node)
                         .collect(Collectors.toSet()));
@@ -173,7 +128,7 @@ class EngineTest implements Surroundings {
         submit(1, 3);
         submit(2, 3);
         feed(new EngineInput.Heard(
-                node(1).id(), new Frame.StageFailed(NUMBER, new Epoch(1), 0, List.of(), ErrorCode.DAMAGED, "a bit")));
+                id(1), new Frame.StageFailed(NUMBER, new Epoch(1), 0, List.of(), ErrorCode.DAMAGED, "a bit")));
         assertEquals(List.of(ErrorCode.DAMAGED, ErrorCode.DAMAGED), failures());
         assertEquals(1, all(EngineEffect.PurgePrefixes.class).size());
         assertEquals(0, engine.load().scheduler().kept());
@@ -214,47 +169,7 @@ class EngineTest implements Surroundings {
     }
 
     @Override
-    public Contact self() {
-        return node(0);
-    }
-
-    @Override
-    public long nextId() {
-        return 100 + effects.size();
-    }
-
-    @Override
-    public boolean trusts(NodeId node) {
-        return true;
-    }
-
-    @Override
     public boolean mayHaveInexactHelpers(Set<NodeId> nodes) {
         return isHelped;
-    }
-
-    @Override
-    public Pipeline pipeline(Way route) {
-        return null;
-    }
-
-    @Override
-    public ActivationType activations(int layer) {
-        return ActivationType.F32;
-    }
-
-    @Override
-    public int rowWidth(int layer) {
-        return 2;
-    }
-
-    @Override
-    public int[] draft(int[] tokens, int most) {
-        return new int[0];
-    }
-
-    @Override
-    public String text(List<Integer> tokens) {
-        return "";
     }
 }

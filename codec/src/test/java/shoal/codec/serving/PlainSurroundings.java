@@ -1,0 +1,152 @@
+package shoal.codec.serving;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.function.IntUnaryOperator;
+import java.util.stream.IntStream;
+import shoal.codec.base.Contact;
+import shoal.codec.base.Endpoint;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Result;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.Way;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
+
+/** What a test's engine or coordinator looks up, unless the test is about it. */
+public class PlainSurroundings implements Surroundings {
+    private long ids = 1L << 40;
+
+    public static NodeId id(int number) {
+        return new NodeId(Hash256.sha256(("node " + number).getBytes(StandardCharsets.UTF_8)));
+    }
+
+    public static Contact contact(NodeId node) {
+        return new Contact(node, List.of(new Endpoint("127.0.0.1", 9)));
+    }
+
+    /** It has no embeddings and no draft model, and keeps every long prefix. */
+    public static EngineSettings settings(
+            Set<Integer> endTokens, Scheduler.Settings scheduling, EngineSettings.Auditing auditing) {
+        return new EngineSettings("model", Hash256.ZERO, 1 << 20, endTokens, scheduling, null, false, 0, auditing);
+    }
+
+    /** Each of these nodes has one layer. */
+    public Pipeline pipeline(Epoch epoch, IntStream numbers) {
+        List<NodeId> nodes = numbers.mapToObj(PlainSurroundings::id).toList();
+        return pipeline(new Way(
+                epoch,
+                IntStream.range(0, nodes.size())
+                        .mapToObj(layer -> new LayerRange(layer, layer))
+                        .toList(),
+                nodes));
+    }
+
+    /** All stages have taken their tasks, and hold nothing yet. */
+    public static EngineInput joined(long engine, Pipeline pipeline) {
+        return new EngineInput.Joined(
+                engine,
+                pipeline.epoch(),
+                IntStream.range(0, pipeline.hops().size())
+                        .mapToObj(stage -> new Result.TaskAccepted(
+                                engine,
+                                stage,
+                                true,
+                                1 << 20,
+                                true,
+                                "cpu",
+                                0,
+                                Result.HeldCopies.NONE,
+                                0,
+                                0,
+                                false,
+                                true))
+                        .toList());
+    }
+
+    /** @param token by its position */
+    public static EngineInput sampled(NodeId sender, BatchHead head, IntUnaryOperator token) {
+        List<Frame.SampledToken> tokens = head.slices().stream()
+                .filter(Slice::sample)
+                .map(slice -> new Frame.SampledToken(
+                        slice.session(), slice.end(), token.applyAsInt(slice.end()), 0, List.of(), SamplingState.START))
+                .toList();
+        return new EngineInput.Heard(
+                sender,
+                new Frame.TokensSampled(
+                        head.pipeline(),
+                        head.epoch(),
+                        head.number(),
+                        Collections.nCopies(head.lastStage() + 1, 1),
+                        tokens));
+    }
+
+    @Override
+    public Pipeline pipeline(Way route) {
+        return new Pipeline(
+                route.epoch(),
+                IntStream.range(0, route.cut().size())
+                        .mapToObj(stage -> new Pipeline.Hop(
+                                new ModelManifest.Shard(
+                                        stage,
+                                        "shard.gguf",
+                                        route.cut().get(stage),
+                                        Hash256.ZERO,
+                                        new InfoHash(Hash256.ZERO),
+                                        1),
+                                contact(route.nodes().get(stage)),
+                                "native",
+                                ActivationType.BASELINE))
+                        .toList());
+    }
+
+    @Override
+    public Contact self() {
+        return contact(id(-1));
+    }
+
+    @Override
+    public long nextId() {
+        return ++ids;
+    }
+
+    @Override
+    public boolean trusts(NodeId node) {
+        return true;
+    }
+
+    @Override
+    public boolean mayHaveInexactHelpers(Set<NodeId> nodes) {
+        return false;
+    }
+
+    @Override
+    public ActivationType activations(int layer) {
+        return ActivationType.F32;
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return 2;
+    }
+
+    @Override
+    public int[] draft(int[] tokens, int most) {
+        return new int[0];
+    }
+
+    @Override
+    public String text(List<Integer> tokens) {
+        return "";
+    }
+}
