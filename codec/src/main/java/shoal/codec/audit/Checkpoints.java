@@ -84,6 +84,12 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
     private String redoneFor = "";
     private boolean over;
 
+    /** Whether the client's tokens have passed another coordinator's audit. If one comes out differently, a stage may be lying now. */
+    private boolean wereChecked;
+
+    /** The first of those that has come out differently, until a check says who is right; else -1. */
+    private int disputed = -1;
+
     /** The last tokens were just delivered, and the client may still say that a stop string appeared among them. */
     private boolean finishes;
 
@@ -96,6 +102,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         tokens.addAll(sent);
         delivered = sent.size();
         redoneFor = "another coordinator has checked it";
+        wereChecked = !sent.isEmpty() && settings.ahead() == 0;
     }
 
     @Override
@@ -132,8 +139,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         if (ended != null) {
             return;
         }
-        if (made < delivered && tokens.get(made) != token) {
-            differs();
+        if (made < delivered && tokens.get(made) != token && !dispute()) {
             return;
         }
         if (made == tokens.size()) {
@@ -147,9 +153,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
     }
 
     private void ended(Frame.StopReason reason) {
-        if (ended == null && made < delivered) {
-            differs();
-        } else if (ended == null) {
+        if (ended == null && (made >= delivered || dispute())) {
             ended = reason;
             awaitsToken = false;
         }
@@ -168,13 +172,26 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         effects.add(new Effect.Stop());
     }
 
+    /** Returns whether the answer goes on until its next check. */
+    private boolean dispute() {
+        disputed = disputed < 0 ? made : disputed;
+        if (!wereChecked) {
+            differs();
+        }
+        return wereChecked;
+    }
+
     private void differs() {
-        fail("the answer is wrong from its token " + (made + 1) + " on, which was sent already: " + redoneFor
+        fail("the answer is wrong from its token " + (disputed + 1) + " on, which was sent already: " + redoneFor
                 + ". Ask again; with audit.hold, tokens are sent only once they are audited");
     }
 
     private void passed(Input.Passed result) {
         if (checking == null || checking.ticket() != result.ticket()) {
+            return;
+        }
+        if (disputed >= 0 && (checking.count() > disputed || isLastCheck)) {
+            differs();
             return;
         }
         passed = checking.count();
@@ -208,6 +225,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
             return;
         }
         redoneFor = why;
+        disputed = -1;
         good = Math.min(good, Math.min(wanted, settings.maxTokens()) - 1);
         made = good;
         passed = good;

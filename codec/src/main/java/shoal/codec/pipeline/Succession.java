@@ -357,11 +357,15 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     /** An older version takes no leases, so a primary that has just started or woken may be backed although that one leads by right. */
     private boolean keepsTheLead(int theirs) {
-        boolean keeps = isBacked() && lastNanos >= unsettledUntil;
+        boolean keeps = isBacked() && (lastNanos >= unsettledUntil || hasRivalWithLeases());
         if (keeps) {
             raiseTerm(theirs);
         }
         return keeps;
+    }
+
+    private boolean hasRivalWithLeases() {
+        return !rivalries.isEmpty() || holders().anyMatch(holder -> !holder.equals(self));
     }
 
     private void raiseTerm(int above) {

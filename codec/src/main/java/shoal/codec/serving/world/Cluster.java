@@ -176,7 +176,14 @@ public final class Cluster {
         SimHost leader = leader();
         Engine engine = leader == null ? null : leader.coordinator().state.engine();
         if (engine == null) {
-            return List.of("no single leader");
+            return hosts.stream()
+                    .filter(SimHost::leads)
+                    .map(host -> host + " leads, and "
+                            + (host.coordinator().state.ready() == null
+                                    ? host.coordinator().state.whyNotReady()
+                                    : "serves"))
+                    .collect(Collectors.collectingAndThen(
+                            Collectors.joining("; "), all -> List.of(all.isEmpty() ? "no leader" : all)));
         }
         var left = new ArrayList<String>();
         for (SimHost host :

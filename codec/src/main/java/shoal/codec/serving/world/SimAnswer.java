@@ -41,7 +41,7 @@ final class SimAnswer {
     /** What the model says if nothing happens. */
     final List<Integer> expected;
 
-    /** The longest time that the client has waited for a token after its first. */
+    /** The longest time that the client has waited for a token after its first. An answer with a receipt is generated anew, and does not count. */
     long longestPauseNanos;
 
     private final Cluster cluster;
@@ -191,7 +191,9 @@ final class SimAnswer {
             throw new Violation("token " + index + " of " + name + " is not the undisturbed one");
         }
         long now = cluster.simulation.nowNanos();
-        longestPauseNanos = index == 0 ? 0 : Math.max(longestPauseNanos, now - lastTokenNanos);
+        longestPauseNanos = index == 0 || features.contains(RequestFeature.RECEIPT)
+                ? 0
+                : Math.max(longestPauseNanos, now - lastTokenNanos);
         lastTokenNanos = now;
     }
 

@@ -12,6 +12,8 @@ import shoal.codec.serving.CoordinatorInput;
 
 /** Does a {@link Scenario}'s faults to the machines, and undoes them. */
 final class SimFaults {
+    private static final int START_MILLIS = 2_000;
+
     private final Cluster cluster;
     private final Set<SimHost> gone = new HashSet<>();
 
@@ -66,11 +68,12 @@ final class SimFaults {
         };
         cluster.streams.review();
         if (kind != Scenario.Kind.KILL) {
-            cluster.simulation.after(Duration.ofMillis(fault.forMillis()), () -> {
-                host.tell("is over " + kind);
-                undo.run();
-                cluster.streams.review();
-            });
+            cluster.simulation.after(
+                    Duration.ofMillis(Math.max(fault.forMillis(), host.process().isDead() ? START_MILLIS : 0)), () -> {
+                        host.tell("is over " + kind);
+                        undo.run();
+                        cluster.streams.review();
+                    });
         }
     }
 
