@@ -357,7 +357,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     /** An older version takes no leases, so a primary that has just started or woken may be backed although that one leads by right. */
     private boolean keepsTheLead(int theirs) {
-        boolean keeps = isBacked() && (lastNanos >= unsettledUntil || hasRivalWithLeases());
+        boolean keeps = isBacked() && (lastNanos >= unsettledUntil || lastNanos >= drowsyUntil && hasRivalWithLeases());
         if (keeps) {
             raiseTerm(theirs);
         }

@@ -593,6 +593,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 }
             }
             case Frame.StageFailed failure when failure.code() == ErrorCode.DAMAGED -> damaged(failure.message());
+            // Until all stages have joined, the scheduler does not know their epoch.
+            case Frame.StageFailed failure when !stages.areJoined() -> trouble(failure.epoch(), failure.message());
             case Frame.StageFailed failure -> scheduling.feed(new Scheduler.Input.Failed(failure));
             case Frame.ExpertReport report -> {
                 if (stages.isAt(report.epoch())) {

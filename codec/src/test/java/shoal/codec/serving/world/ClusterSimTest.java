@@ -22,9 +22,12 @@ class ClusterSimTest {
         assertHolds(seed);
     }
 
-    /** A stage that came back kept released sequences; a standby waited for a dead leader's lease; two leaders counted different nodes. */
+    /**
+     * In turn: a stage comes back with released sequences; a dead leader's node is lost before it; two leaders count different nodes; a
+     * liar regenerates audited tokens; an older node serves a rival; a stage is lost while the others join.
+     */
     @ParameterizedTest
-    @ValueSource(longs = {215, 2177, 2010, 2950})
+    @ValueSource(longs = {215, 2177, 2010, 14034, 38366, 56248})
     void rareSeedsHold(long seed) {
         assertHolds(seed);
     }
