@@ -41,7 +41,19 @@ public record Request(
         STREAM
     }
 
-    public Request {
+    // It is written out, since javac drops the nullness of a compact constructor's parameters from the class file.
+    public Request(
+            long id,
+            String user,
+            Audience audience,
+            Set<RequestFeature> features,
+            List<Integer> prompt,
+            int maxTokens,
+            Sampling sampling,
+            List<PictureSpan> images,
+            Progress progress,
+            Frame.@Nullable JournalBegun resumable,
+            List<int[]> texts) {
         if (texts.isEmpty()) {
             Bounds.requireRange(
                     "prompt tokens",
@@ -51,9 +63,17 @@ public record Request(
             Bounds.requireRange(
                     "max tokens", maxTokens, Math.max(1, progress.tokens().size()), Frame.Generate.MAX_TOKENS);
         }
-        features = Set.copyOf(features);
-        prompt = List.copyOf(prompt);
-        images = List.copyOf(images);
+        this.id = id;
+        this.user = user;
+        this.audience = audience;
+        this.features = Set.copyOf(features);
+        this.prompt = List.copyOf(prompt);
+        this.maxTokens = maxTokens;
+        this.sampling = sampling;
+        this.images = List.copyOf(images);
+        this.progress = progress;
+        this.resumable = resumable;
+        this.texts = texts;
     }
 
     /** A new answer to a text. */
