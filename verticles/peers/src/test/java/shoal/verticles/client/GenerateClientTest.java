@@ -213,13 +213,22 @@ class GenerateClientTest {
         assertWhole(ask(first, other, shorter, right));
     }
 
+    /** The way to one may be made only when another one has told all. */
     @Test
-    void oneThatCannotBeReachedHoldsUpNoOther() {
+    void nobodyIsAskedForAnAnswerThatIsWhole() {
+        var asked = new AtomicInteger();
         Endpoint first = steppingDown();
         Endpoint second = coordinator(stream -> tellAll(stream, upTo(20)));
-        try (var path = new UdpPath(steppingDown(), UdpPath.Conditions.of(0, 0), 1)) {
+        Endpoint late = coordinator(stream -> {
+            asked.incrementAndGet();
+            tellAll(stream, upTo(20));
+        });
+        try (var path = new UdpPath(late, UdpPath.Conditions.of(0, 0), 1)) {
             path.cut(true);
             assertWhole(ask(first, path.entrance(), second));
+            path.cut(false);
+            ask(path.entrance());
+            assertEquals(1, asked.get(), "only the second question reaches it");
         }
     }
 
