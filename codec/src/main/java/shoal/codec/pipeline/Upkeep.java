@@ -179,6 +179,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         needed = settings.nodes();
     }
 
+    /** The log line for a failure that is tried again after {@link #RETRY}. */
+    public static String retryNotice(String why) {
+        return "not ready: " + why + (why.endsWith(".") ? "" : ".") + " Trying again every " + RETRY.toMillis()
+                + " ms.";
+    }
+
     /** Returns the route that is ready now, or null. */
     public @Nullable Way ready() {
         return draining ? null : serving;
@@ -869,10 +875,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             boolean lacksMemory =
                     impossible || trouble != null && failed.tooLarge != null && failed.tooLarge.equals(troubleTooLarge);
             if (!why.equals(trouble)) {
-                note(
-                        true,
-                        "not ready: " + why + (why.endsWith(".") ? "" : ".") + " Trying again every " + RETRY.toMillis()
-                                + " ms.");
+                note(true, retryNotice(why));
             }
             if (trouble != null && failed.unable != null && failed.unable.equals(troubleUnable)) {
                 suspect = failed.unable; // Twice in a row is no mishap: its disk may be full.

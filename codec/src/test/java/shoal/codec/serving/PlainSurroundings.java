@@ -13,18 +13,16 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.metainfo.InfoHash;
-import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
-import shoal.codec.wire.ActivationType;
+import shoal.codec.serving.world.SimSurroundings;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
 /** What a test's engine or coordinator looks up, unless the test is about it. */
-public class PlainSurroundings implements Surroundings {
+public class PlainSurroundings extends SimSurroundings {
     private long ids = 1L << 40;
 
     public static NodeId id(int number) {
@@ -93,21 +91,7 @@ public class PlainSurroundings implements Surroundings {
 
     @Override
     public Pipeline pipeline(Way route) {
-        return new Pipeline(
-                route.epoch(),
-                IntStream.range(0, route.cut().size())
-                        .mapToObj(stage -> new Pipeline.Hop(
-                                new ModelManifest.Shard(
-                                        stage,
-                                        "shard.gguf",
-                                        route.cut().get(stage),
-                                        Hash256.ZERO,
-                                        new InfoHash(Hash256.ZERO),
-                                        1),
-                                contact(route.nodes().get(stage)),
-                                "native",
-                                ActivationType.BASELINE))
-                        .toList());
+        return pipeline(route, PlainSurroundings::contact);
     }
 
     @Override
@@ -131,22 +115,7 @@ public class PlainSurroundings implements Surroundings {
     }
 
     @Override
-    public ActivationType activations(int layer) {
-        return ActivationType.F32;
-    }
-
-    @Override
-    public int rowWidth(int layer) {
-        return 2;
-    }
-
-    @Override
     public int[] draft(int[] tokens, int most) {
         return new int[0];
-    }
-
-    @Override
-    public String text(List<Integer> tokens) {
-        return "";
     }
 }

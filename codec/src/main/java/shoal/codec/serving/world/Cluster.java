@@ -69,6 +69,7 @@ public final class Cluster {
     private final List<SimAnswer> answers = new ArrayList<>();
     private final List<Map.Entry<Long, String>> story = new ArrayList<>();
     private boolean isHelped;
+    private int leaderships;
 
     /** The leader that the scenario's only fault gives no reason to step down. */
     private @Nullable SimHost rightful;
@@ -229,6 +230,11 @@ public final class Cluster {
                                 && other.node().loaded.contains(layers)));
     }
 
+    void leads(SimHost host, int term) {
+        leaderships++;
+        host.tell("leads under term " + term);
+    }
+
     void steppedDown(SimHost host) {
         host.tell("steps down");
         Violation.unless(host != rightful, host + " is deposed, though only " + victim + " was away");
@@ -323,17 +329,13 @@ public final class Cluster {
                 return story.size();
             }
         };
-        long takeovers = story.stream()
-                        .filter(event -> event.getValue().contains(" leads under "))
-                        .count()
-                - 1;
         return new Outcome(
                 simulation.seed(),
                 violation,
                 lines,
                 answers.size(),
                 scenario.faults().size(),
-                (int) takeovers,
+                leaderships - 1,
                 Duration.ofNanos(simulation.nowNanos()));
     }
 }

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -17,8 +16,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.metainfo.InfoHash;
-import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.Upkeep;
@@ -35,13 +32,11 @@ import shoal.codec.serving.EngineSettings;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
-import shoal.codec.serving.Surroundings;
 import shoal.codec.serving.world.SimStreams.End;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
 /** Drives the real {@link Coordinator} on a simulated machine, as the coordinator's verticle does on a real one. */
-final class SimCoordinator implements Surroundings {
+final class SimCoordinator extends SimSurroundings {
     final Coordinator state;
     final SimPlacement nodes;
     final SimJournals journals;
@@ -143,7 +138,7 @@ final class SimCoordinator implements Surroundings {
             case CoordinatorEffect.Follow(NodeId leader) -> journals.follow(cluster.host(leader));
             case CoordinatorEffect.Acknowledge(NodeId leader) -> journals.acknowledge(cluster.host(leader));
             case CoordinatorEffect.Unfollow(NodeId leader) -> journals.unfollow(cluster.host(leader));
-            case CoordinatorEffect.Leads leads -> host.tell("leads under term " + leads.term());
+            case CoordinatorEffect.Leads leads -> cluster.leads(host, leads.term());
             case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> host.tell("serves with " + use.way());
             case CoordinatorEffect.SteppedDown() -> {
                 journals.steppedDown();
@@ -217,33 +212,7 @@ final class SimCoordinator implements Surroundings {
 
     @Override
     public @Nullable Pipeline pipeline(Way route) {
-        return !route.nodes().stream().allMatch(nodes::knows)
-                ? null
-                : new Pipeline(
-                        route.epoch(),
-                        IntStream.range(0, route.cut().size())
-                                .mapToObj(stage -> new Pipeline.Hop(
-                                        new ModelManifest.Shard(
-                                                stage,
-                                                "hash.gguf",
-                                                route.cut().get(stage),
-                                                Hash256.ZERO,
-                                                new InfoHash(Hash256.ZERO),
-                                                1),
-                                        cluster.host(route.nodes().get(stage)).contact,
-                                        "simulated",
-                                        ActivationType.BASELINE))
-                                .toList());
-    }
-
-    @Override
-    public ActivationType activations(int layer) {
-        return ActivationType.F32;
-    }
-
-    @Override
-    public int rowWidth(int layer) {
-        return 2;
+        return route.nodes().stream().allMatch(nodes::knows) ? pipeline(route, id -> cluster.host(id).contact) : null;
     }
 
     @Override
@@ -251,10 +220,5 @@ final class SimCoordinator implements Surroundings {
         return cluster.draft(Arrays.stream(tokens).boxed().toList(), most).stream()
                 .mapToInt(Integer::intValue)
                 .toArray();
-    }
-
-    @Override
-    public String text(List<Integer> tokens) {
-        return "";
     }
 }

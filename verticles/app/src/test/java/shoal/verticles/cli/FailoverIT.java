@@ -1,6 +1,5 @@
 package shoal.verticles.cli;
 
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -98,14 +97,14 @@ final class FailoverIT {
         assertFalse(
                 expected.stream().anyMatch(said -> said.isEmpty() || said.contains("\"error\"")), expected::toString);
 
-        assertEquals(expected, through(cellar, () -> signal("STOP", attic)), "a standby falls asleep");
+        assertEquals(expected, through(cellar, () -> attic.signal("STOP")), "a standby falls asleep");
         kitchen.awaitLog("is lost: it has been silent");
-        assertEquals(expected, through(cellar, () -> signal("CONT", attic)), "it wakes up");
+        assertEquals(expected, through(cellar, () -> attic.signal("CONT")), "it wakes up");
         assertEquals("kitchen", leader(attic));
 
-        assertEquals(expected, through(cellar, () -> signal("STOP", kitchen)), "the owner falls asleep");
+        assertEquals(expected, through(cellar, () -> kitchen.signal("STOP")), "the owner falls asleep");
         String successor = leader(cellar);
-        assertEquals(expected, through(cellar, () -> signal("CONT", kitchen)), "it wakes up");
+        assertEquals(expected, through(cellar, () -> kitchen.signal("CONT")), "it wakes up");
         kitchen.awaitLog("stands by for coordinator");
         assertEquals(successor, leader(kitchen));
 
@@ -170,13 +169,5 @@ final class FailoverIT {
                     .at("/coordinator/name")
                     .asString();
         }
-    }
-
-    private static void signal(String name, Program.Running machine) {
-        assertEquals(
-                0,
-                assertDoesNotThrow(() -> new ProcessBuilder("kill", "-" + name, String.valueOf(machine.process.pid()))
-                        .start()
-                        .waitFor()));
     }
 }

@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
 
@@ -292,6 +294,12 @@ public final class Program implements AutoCloseable {
             } catch (IOException alreadyClosed) {
                 // it has ended
             }
+        }
+
+        /** @param signal such as STOP or CONT */
+        void signal(String signal) {
+            var kill = new ProcessBuilder("kill", "-" + signal, String.valueOf(process.pid()));
+            assertEquals(0, assertDoesNotThrow(() -> kill.start().waitFor()));
         }
 
         /** kill -9. */

@@ -106,9 +106,9 @@ final class StandbyIT {
             throws Exception {
         Streams.UnderWay answers = atFirst.begin(STREAMS);
         answers.awaitAll();
-        signal("STOP", first);
+        first.signal("STOP");
         second.awaitEvent("swarm_ready");
-        signal("CONT", first);
+        first.signal("CONT");
         assertEquals(undisturbed, answers.texts(), "its own clients notice only a pause");
         first.awaitLog("this one stands by");
         first.awaitLog("stands by for coordinator");
@@ -157,10 +157,5 @@ final class StandbyIT {
 
     private static String api(Program.Running coordinator) {
         return coordinator.awaitEvent("ready").path("api").asString();
-    }
-
-    private static void signal(String name, Program.Running process) throws Exception {
-        String pid = String.valueOf(process.process.pid());
-        assertEquals(0, new ProcessBuilder("kill", "-" + name, pid).start().waitFor());
     }
 }

@@ -151,11 +151,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 .onFailure(failure -> {
                     String reason = String.valueOf(failure.getMessage());
                     if (driver.troubled(reason)) {
-                        LOG.warn(
-                                "not ready: {}{} Trying again every {} ms.",
-                                reason,
-                                reason.endsWith(".") ? "" : ".",
-                                Upkeep.RETRY.toMillis());
+                        LOG.warn("{}", Upkeep.retryNotice(reason));
                     }
                     vertx.setTimer(Upkeep.RETRY.toMillis(), _ -> findModel());
                 });
