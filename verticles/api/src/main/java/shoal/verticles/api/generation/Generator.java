@@ -109,7 +109,10 @@ public final class Generator {
                                 throw ApiException.notReady(state.trouble());
                             }
                             // This machine may have taken over while the others were asked.
-                            return adoptOnce(request, id, forms).onSuccess(_ -> streams.resume(request));
+                            return adoptOnce(request, id, forms).map(found -> {
+                                streams.resume(request);
+                                return found;
+                            });
                         }))
                 .onFailure(request::fail);
     }
