@@ -217,11 +217,10 @@ final class SimAnswer {
         } else if (last instanceof RequestEvent.Failed failed) {
             // What was signed, audited or journalled cannot go on in other bits.
             boolean needsItsBits = resumable || cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);
+            boolean isGivenUp =
+                    failed.code() == ErrorCode.LOST || failed.code() == ErrorCode.INTERNAL && cluster.scenario.audits();
             Violation.unless(
-                    needsItsBits
-                            && !cluster.scenario.isExact()
-                            && failed.message().matches(".*(other bits|sent already).*"),
-                    name + " fails: " + failed.message());
+                    needsItsBits && !cluster.scenario.isExact() && isGivenUp, name + " fails: " + failed.message());
             door.tell("loses " + name + ": " + failed.message());
         }
     }
