@@ -12,11 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -77,21 +77,18 @@ final class RecentFamiliesIT {
             List<String> undisturbed = streams.begin(STREAMS).texts();
             assertTrue(streams.counter("shoal_drafted_tokens_total") > 0);
 
-            JsonNode swarm =
-                    streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
-            Streams.UnderWay answers = underWay(streams);
-            Streams.in(swarm, "serving")
-                    .subList(0, 2)
-                    .forEach(id -> nodes.get(id).process.destroyForcibly());
+            streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
+            Streams.UnderWay answers = streams.begin(STREAMS);
+            settledStages(first, answers).subList(0, 2).forEach(node -> node.process.destroyForcibly());
             assertRecovered(undisturbed, answers.told(), first);
             assertTrue(streams.counter("shoal_copied_positions_total") >= 256, first::said);
 
-            String leaving = Streams.in(streams.swarm(), "serving").getFirst();
-            answers = underWay(streams);
-            nodes.get(leaving).process.toHandle().destroy();
+            answers = streams.begin(STREAMS);
+            settledStages(first, answers).getFirst().process.toHandle().destroy();
             assertRecovered(undisturbed, answers.told(), first);
 
-            answers = underWay(streams);
+            answers = streams.begin(STREAMS);
+            answers.awaitAll(LINES_BEFORE_A_LOSS);
             first.kill();
             assertRecovered(undisturbed, successor.goOn(answers), second);
         }
@@ -165,24 +162,17 @@ final class RecentFamiliesIT {
                 body.putArray("messages").addObject().put("role", "user").putArray("content");
         parts.addObject().put("type", "image_url").put("image_url", TinyModels.base64("square.png"));
         parts.addObject().put("type", "text").put("text", "What is in the picture?");
-        Streams.Told undisturbed = chat(coordinator, body, null);
+        Streams.Told undisturbed = chat(coordinator, body, -1);
         assertTrue(undisturbed
                 .text()
                 .startsWith(reference.at("/prompts/0/exact/text").asString().substring(0, 5)));
-        Streams.Told told = undisturbed;
         for (int stage : new int[] {1, 0}) {
-            told = chat(
-                    coordinator,
-                    body,
-                    Objects.requireNonNull(nodes.get(
-                            told.last().at("/shoal/stages/" + stage + "/node").asString())));
-            assertEquals(undisturbed.text(), told.text(), coordinator::said);
+            assertEquals(undisturbed.text(), chat(coordinator, body, stage).text(), coordinator::said);
         }
     }
 
-    /** @param victim is killed during the answer */
-    private static Streams.Told chat(Program.Running coordinator, JsonNode body, Program.@Nullable Running victim)
-            throws Exception {
+    /** @param lost the stage that is killed during the answer; -1 for none */
+    private Streams.Told chat(Program.Running coordinator, JsonNode body, int lost) throws Exception {
         var request = HttpRequest.newBuilder(
                         URI.create(coordinator.awaitEvent("ready").path("api").asString() + "/chat/completions"))
                 .header("Content-Type", "application/json")
@@ -191,17 +181,19 @@ final class RecentFamiliesIT {
         var chunks = new ArrayList<JsonNode>();
         try (var http =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
-            http.send(request, HttpResponse.BodyHandlers.ofLines())
+            Iterator<String> lines = http.send(request, HttpResponse.BodyHandlers.ofLines())
                     .body()
                     .filter(line -> line.startsWith("data: {"))
-                    .forEach(line -> {
-                        chunks.add(Program.JSON.readTree(line.substring("data: ".length())));
-                        if (victim != null && chunks.size() == 20) {
-                            victim.process.destroyForcibly();
-                        }
-                    });
+                    .iterator();
+            while (lines.hasNext()) {
+                chunks.add(Program.JSON.readTree(lines.next().substring("data: ".length())));
+                if (lost >= 0 && chunks.size() == 20) {
+                    stages(coordinator).get(lost).process.destroyForcibly();
+                }
+            }
         }
-        assertEquals(victim != null, chunks.getLast().at("/shoal/recoveries").asInt(0) > 0, chunks.getLast()::toString);
+        // On a busy machine an undisturbed answer may be moved too.
+        assertTrue(lost < 0 || chunks.getLast().at("/shoal/recoveries").asInt(0) > 0, chunks.getLast()::toString);
         return new Streams.Told(
                 chunks.stream()
                         .map(chunk -> chunk.at("/choices/0/delta/content").asString(""))
@@ -253,10 +245,32 @@ final class RecentFamiliesIT {
         return new Streams(coordinator.awaitEvent("ready").path("api").asString(), TOKENS, true).withoutEnd();
     }
 
-    private static Streams.UnderWay underWay(Streams streams) throws InterruptedException {
-        Streams.UnderWay answers = streams.begin(STREAMS);
-        answers.awaitAll(LINES_BEFORE_A_LOSS);
-        return answers;
+    /** Returns the nodes that have computed the last stretch of the answers. On a busy machine measured speeds vary, and layers move. */
+    private List<Program.Running> settledStages(Program.Running coordinator, Streams.UnderWay answers)
+            throws InterruptedException {
+        List<Program.Running> before;
+        do {
+            before = stages(coordinator);
+            answers.awaitAll(LINES_BEFORE_A_LOSS);
+        } while (!stages(coordinator).equals(before));
+        return before;
+    }
+
+    /** The stages of the coordinator's last pipeline. Asking it could take as long as an answer does. */
+    private List<Program.Running> stages(Program.Running coordinator) {
+        String last = coordinator
+                .said()
+                .lines()
+                .filter(line -> line.contains(" ready: "))
+                .toList()
+                .getLast();
+        return Pattern.compile("@(\\p{XDigit}+)")
+                .matcher(last)
+                .results()
+                .flatMap(stage -> nodes.keySet().stream()
+                        .filter(id -> id.startsWith(stage.group(1)))
+                        .map(nodes::get))
+                .toList();
     }
 
     private static void assertRecovered(
