@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.vertx.core.Future;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -45,6 +46,7 @@ import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.path.UdpPath;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.pieces.CapturedLog;
 
@@ -66,6 +68,9 @@ final class SmallSwarm implements AutoCloseable {
 
     /** Sees each such frame before the node does. */
     volatile Consumer<Frame> onFrame = _ -> {};
+
+    /** Replaces each frame that a stage sends on. */
+    volatile UnaryOperator<Frame> onSend = UnaryOperator.identity();
 
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
     private final Map<String, java.util.concurrent.Future<?>> runs = new HashMap<>();
@@ -129,7 +134,7 @@ final class SmallSwarm implements AutoCloseable {
         Stream.of(keys).forEach(reader::set);
         var process = new RoleProcess(reader.read(), role, "test", false);
         Queue<Frame> frames = received.computeIfAbsent(name, _ -> new ConcurrentLinkedQueue<>());
-        process.aroundComputing(peers -> recording(peers, frames));
+        process.aroundComputing(peers -> recording(replacingSent(peers), frames));
         process.aroundKernels(aroundKernels.getOrDefault(name, UnaryOperator.identity()));
         processes.put(name, process);
         runs.put(name, threads.submit(() -> {
@@ -152,6 +157,29 @@ final class SmallSwarm implements AutoCloseable {
                                     this.onFrame.accept(frame);
                                     ((Consumer<Frame>) onFrame).accept(frame);
                                 })));
+    }
+
+    private Peers replacingSent(Peers peers) {
+        return Interception.intercept(
+                Peers.class,
+                peers,
+                (method, _, result) -> method.equals("connect")
+                        ? ((Future<?>) result).map(peer -> replacingSent((PeerConnection) peer))
+                        : result);
+    }
+
+    private PeerConnection replacingSent(PeerConnection peer) {
+        return Interception.intercept(
+                PeerConnection.class,
+                peer,
+                (method, _, result) -> method.equals("open")
+                        ? ((Future<?>) result)
+                                .map(stream -> intercepting(
+                                        FrameStream.class,
+                                        (FrameStream) stream,
+                                        "send",
+                                        sent -> sent instanceof Frame frame ? onSend.apply(frame) : sent))
+                        : result);
     }
 
     /** The target, with the last argument of one method replaced. */
