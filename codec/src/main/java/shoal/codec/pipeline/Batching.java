@@ -295,15 +295,22 @@ final class Batching {
     /** Adds a chunk of the prompt whose turn it is. */
     private void prefill(int decoding) {
         List<Sequence> ready = inTurn();
+        ready.sort(Comparator.comparingInt(sequence -> isUrgent(sequence) ? sequence.unsent() : Integer.MAX_VALUE));
         boolean answering = decoding > 0 || ready.stream().anyMatch(Sequence::decodesSoon);
         for (Sequence sequence : ready) {
-            int tokens = sequence.unsent() == 0 ? 0 : answering ? beside(sequence) : alone(sequence);
+            int tokens =
+                    sequence.unsent() == 0 ? 0 : answering && !isUrgent(sequence) ? beside(sequence) : alone(sequence);
             if (tokens > 0 && room > 0) {
                 add(sequence, snapshots.forWork(sequence, slice(sequence, Math.min(tokens, room))));
                 hasPart = true;
                 return;
             }
         }
+    }
+
+    /** A resumed answer's client waits in mid-sentence. So it goes first, like a refill, unless it is so long that others should not queue behind it. */
+    private static boolean isUrgent(Sequence sequence) {
+        return sequence.isResuming() && sequence.unsent() <= LONG_REFILL;
     }
 
     private static Slice slice(Sequence sequence, int most) {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one
- * that has waited longest. Preempted sequences go before all others.
+ * that has waited longest. Preempted and resumed sequences go before all others.
  */
 final class FairQueue {
     private final ArrayDeque<Sequence> again = new ArrayDeque<>();
@@ -21,7 +21,8 @@ final class FairQueue {
     }
 
     void add(Sequence sequence) {
-        byUser.computeIfAbsent(sequence.request.user(), _ -> new ArrayDeque<>()).addLast(sequence);
+        (sequence.isResuming() ? again : byUser.computeIfAbsent(sequence.request.user(), _ -> new ArrayDeque<>()))
+                .addLast(sequence);
         size++;
     }
 

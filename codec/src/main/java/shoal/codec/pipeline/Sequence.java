@@ -198,6 +198,11 @@ final class Sequence {
         }
     }
 
+    /** Whether its client has tokens from an earlier run, and has had none since. */
+    boolean isResuming() {
+        return generated() > 0 && size == request.tokens().size();
+    }
+
     int generated() {
         return size - request.promptSize();
     }

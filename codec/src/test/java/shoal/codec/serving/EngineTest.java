@@ -18,9 +18,13 @@ import shoal.codec.command.Command;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
 
 /** What the cluster simulation does not do to an engine: frames from the wrong node, damaged weights, and faults of its own driver. */
 class EngineTest extends PlainSurroundings {
@@ -94,6 +98,33 @@ class EngineTest extends PlainSurroundings {
         assertEquals(List.of(), all(RequestEvent.Token.class));
         sample(2, 0);
         assertEquals(1, all(RequestEvent.Token.class).size());
+    }
+
+    @Test
+    void aResumedAnswerIsReadBeforeAPromptThatCameFirst() {
+        place(1);
+        submit(1, 250);
+        var had = new Progress(List.of(new ChosenToken(5, 0, List.of(), SamplingState.START)), Provenance.NONE, 1);
+        feed(new EngineInput.Submit(new Request(
+                2,
+                "",
+                Request.Audience.STREAM,
+                Set.of(),
+                Collections.nCopies(250, 4),
+                2,
+                Sampling.GREEDY,
+                List.of(),
+                had,
+                null,
+                List.of())));
+        for (int answered = 0; engine.size() > 0; answered++) {
+            sample(1, answered);
+        }
+        assertEquals(
+                List.of(1, 0),
+                all(RequestEvent.Token.class).stream()
+                        .map(RequestEvent.Token::index)
+                        .toList());
     }
 
     @Test
