@@ -26,15 +26,15 @@ public final class TinyModels {
         return file;
     }
 
-    /** A file of testdata/pictures; the test is skipped without it. */
-    public static Path ofPictures(String name) {
+    /** A file of testdata/images; the test is skipped without it. */
+    public static Path ofImages(String name) {
         return file("qwen3vl").resolveSibling("../pictures").resolve(name).normalize();
     }
 
-    /** Writes a model of testdata/pictures with the chat template of its references, and its projector beside it. */
+    /** Writes a model of testdata/images with the chat template of its references, and its projector beside it. */
     public static JsonNode writeSeeing(int index, Path model) throws IOException {
         JsonNode reference = JsonMapper.shared()
-                .readTree(ofPictures("references.json"))
+                .readTree(ofImages("references.json"))
                 .get("models")
                 .get(index);
         String template = reference
@@ -44,19 +44,19 @@ public final class TinyModels {
                                 "<__media__>What is in the picture?",
                                 "{% for m in messages %}{{ m.content }}{% endfor %}")
                 + "{{ '' }}";
-        byte[] file = Files.readAllBytes(ofPictures(reference.get("text_model").asString()));
+        byte[] file = Files.readAllBytes(ofImages(reference.get("text_model").asString()));
         Gguf gguf = GgufReader.read(MemorySegment.ofArray(file));
         var metadata = new LinkedHashMap<>(gguf.metadata());
         metadata.put("tokenizer.chat_template", new MetadataValue.Text(template));
         Files.createDirectories(model.getParent());
         Files.write(model, GgufWriter.write(metadata, gguf.tensors()).header());
         Files.write(model, Arrays.copyOfRange(file, (int) gguf.dataOffset(), file.length), StandardOpenOption.APPEND);
-        Files.copy(ofPictures(reference.get("projector").asString()), model.resolveSibling("mmproj-F32.gguf"));
+        Files.copy(ofImages(reference.get("projector").asString()), model.resolveSibling("mmproj-F32.gguf"));
         return reference;
     }
 
-    public static String base64(String picture) throws IOException {
-        return Base64.getEncoder().encodeToString(Files.readAllBytes(ofPictures(picture)));
+    public static String base64(String image) throws IOException {
+        return Base64.getEncoder().encodeToString(Files.readAllBytes(ofImages(image)));
     }
 
     /** For tests that any model will do for. */

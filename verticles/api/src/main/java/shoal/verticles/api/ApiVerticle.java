@@ -147,7 +147,7 @@ public final class ApiVerticle extends VerticleBase {
         }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodies::requireType);
-        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_PICTURES));
+        router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodies.MAX_WITH_IMAGES));
         router.post().handler(new WakeFirst(bus, models, isGateway));
         new OpenAiRoutes(models, generator).mount(router);
         new AnthropicRoutes(models, generator).mount(router);

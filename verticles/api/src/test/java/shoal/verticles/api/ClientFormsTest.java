@@ -226,8 +226,8 @@ final class ClientFormsTest {
     @Test
     void logProbabilitiesComeWholeAndStreamed() {
         ReplyEvent[] reply = {new ReplyEvent.Thought("a"), new ReplyEvent.Text("b"), new ReplyEvent.Text("c")};
-        String chance = "'token':'é','logprob':-1.0,'bytes':[195,169]";
-        JsonNode entry = json("{" + chance + ",'top_logprobs':[{" + chance + "}]}");
+        String logprob = "'token':'é','logprob':-1.0,'bytes':[195,169]";
+        JsonNode entry = json("{" + logprob + ",'top_logprobs':[{" + logprob + "}]}");
         String ollama = ",'logprobs':true,'top_logprobs':1";
         assertEquals(List.of(entry, entry, entry), all(ask("/api/chat", ASKED, ollama, reply), "/logprobs"));
         assertEquals(

@@ -88,13 +88,13 @@ final class ScriptedCoordinator implements AutoCloseable {
 
     private Future<Local.Admission> generate(Local.StartGeneration start) {
         asked.add(start);
-        var chance = new Local.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
+        var logprob = new Local.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
         for (ReplyEvent event : reply) {
             bus.tell(
                     Addresses.generation(start.id()),
                     new Local.GenerationNews.Piece(
                             List.of(event),
-                            start.chances() ? List.of(chance, chance) : List.of(),
+                            start.logprobs() ? List.of(logprob, logprob) : List.of(),
                             new ChosenToken(5, -1, List.of(), SamplingState.START),
                             Provenance.NONE));
         }

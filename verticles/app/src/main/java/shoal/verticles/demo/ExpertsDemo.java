@@ -199,7 +199,7 @@ public final class ExpertsDemo {
         if (event.path("event").asString().equals("experts")) {
             news = event;
             if (talking) {
-                screen.panel(picture());
+                screen.panel(image());
             }
         }
     }
@@ -224,14 +224,14 @@ public final class ExpertsDemo {
         if (++pieces == Math.max(1, expectedTokens / 2)) {
             Child busiest = Collections.max(holders.keySet(), Comparator.comparingLong(this::sentBy));
             if (!screen.isTerminal()) {
-                picture().forEach(screen::line);
+                image().forEach(screen::line);
             }
             swarm.kill(busiest);
             victim = busiest;
             screen.line("kill -9 " + busiest.pid() + ": " + busiest.name() + ", which holds experts "
                     + Objects.requireNonNull(holders.get(busiest)).share() + ", after " + pieces + " tokens");
         }
-        screen.panel(picture());
+        screen.panel(image());
     }
 
     private long sentBy(Child child) {
@@ -263,7 +263,7 @@ public final class ExpertsDemo {
         return lines;
     }
 
-    private List<String> picture() {
+    private List<String> image() {
         return Stream.concat(map().stream(), ExpertsPanel.tail(text.toString()).stream())
                 .toList();
     }

@@ -16,7 +16,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Asks a coordinator's HTTP API about the group of its only stage. */
 final class GroupWatch {
-    private static final int PATIENCE_MILLIS = 120_000;
+    private static final int TIMEOUT_MILLIS = 120_000;
     private static final long POLL_MILLIS = 500;
     private static final Set<String> LINKED = Set.of("leading", "helping", "waiting");
 
@@ -94,7 +94,7 @@ final class GroupWatch {
 
     private HttpURLConnection open(String route) throws IOException {
         var connection = (HttpURLConnection) URI.create(api + route).toURL().openConnection(Proxy.NO_PROXY);
-        connection.setReadTimeout(PATIENCE_MILLIS);
+        connection.setReadTimeout(TIMEOUT_MILLIS);
         return connection;
     }
 }

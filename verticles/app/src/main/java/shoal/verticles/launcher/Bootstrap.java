@@ -44,11 +44,11 @@ final class Bootstrap {
     static Frame.Welcome awaitWelcome(
             List<Endpoint> bootstrap,
             List<Contact> saved,
-            Duration patience,
+            Duration timeout,
             Identity identity,
             QuicEndpoint.Settings settings)
             throws InterruptedException {
-        return awaitWelcome(bootstrap, saved, List.of(), patience, identity, settings);
+        return awaitWelcome(bootstrap, saved, List.of(), timeout, identity, settings);
     }
 
     /** @param relays lead to peers that are known by id, and a bootstrap that is among them is tried over TCP too */
@@ -56,11 +56,11 @@ final class Bootstrap {
             List<Endpoint> bootstrap,
             List<Contact> saved,
             List<Endpoint> relays,
-            Duration patience,
+            Duration timeout,
             Identity identity,
             QuicEndpoint.Settings settings)
             throws InterruptedException {
-        long deadline = System.nanoTime() + patience.toNanos();
+        long deadline = System.nanoTime() + timeout.toNanos();
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
         try {
             QuicEndpoint endpoint = await(QuicEndpoint.open(vertx, identity, withoutListening(settings)));
@@ -102,13 +102,13 @@ final class Bootstrap {
                 }
                 long left = deadline - System.nanoTime();
                 if (left <= 0) {
-                    throw new IllegalStateException("no bootstrap answered within " + patience.toSeconds() + " s: "
+                    throw new IllegalStateException("no bootstrap answered within " + timeout.toSeconds() + " s: "
                             + String.join(" ", reasons) + " Start the rendezvous, or name another with --bootstrap.");
                 }
                 if (!saidSo) {
                     LOG.info(
                             "waiting up to {} s for {}: {}",
-                            patience.toSeconds(),
+                            timeout.toSeconds(),
                             bootstrap.isEmpty() ? "a saved contact" : bootstrap,
                             String.join(" ", reasons));
                     saidSo = true;

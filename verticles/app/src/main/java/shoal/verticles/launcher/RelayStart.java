@@ -18,7 +18,7 @@ import shoal.verticles.quic.RelayPolicy;
 /** Applies a profile's section {@code relay} to an endpoint. */
 public final class RelayStart {
     /** A dead relay or bootstrap must not hold the start up; it is tried on in the background. */
-    private static final long PATIENCE_MILLIS = 2500;
+    private static final long TIMEOUT_MILLIS = 2500;
 
     private RelayStart() {}
 
@@ -42,7 +42,7 @@ public final class RelayStart {
                     .toList();
             quic.useRelays(all);
             return Future.join(all.stream().map(quic::awaitRelay).toList())
-                    .timeout(PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
+                    .timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                     .transform(_ -> Future.succeededFuture(all));
         });
     }
@@ -64,7 +64,7 @@ public final class RelayStart {
         for (Endpoint each : bootstraps) {
             if (each.peer() == null && !Reach.namesThisMachine(each) && !named.contains(each)) {
                 kept.add(peers.connect(each)
-                        .timeout(PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
+                        .timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                         .map(peer -> peer.has(Feature.RELAY) && !Reach.namesThisMachine(peer.remote()))
                         .otherwise(true)
                         .map(offers -> offers ? List.of(each) : List.of()));

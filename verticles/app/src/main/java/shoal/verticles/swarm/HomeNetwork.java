@@ -22,7 +22,7 @@ import shoal.verticles.peer.Reach;
 /** What the owner's machine asks of its home network: a port at the router, and that neighbours hear of the swarm. */
 public final class HomeNetwork {
     private static final Logger LOG = LoggerFactory.getLogger(HomeNetwork.class);
-    private static final Duration ROUTER_PATIENCE = Duration.ofSeconds(3);
+    private static final Duration ROUTER_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration SEARCH = Duration.ofSeconds(3);
 
     private HomeNetwork() {}
@@ -44,7 +44,7 @@ public final class HomeNetwork {
             if (own(settings) == null || settings.addresses(port).stream().anyMatch(Reach::isPublic)) {
                 return "";
             }
-            PortMapping mapping = PortMapping.open(port, ROUTER_PATIENCE);
+            PortMapping mapping = PortMapping.open(port, ROUTER_TIMEOUT);
             Runtime.getRuntime()
                     .addShutdownHook(Thread.ofPlatform().name("port mapping").unstarted(mapping::close));
             mapping.onChange(opened);

@@ -22,7 +22,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** Gives an order to the {@code up} or {@code join} that has a store open. The machine's key proves that it comes from its user. */
 public final class Orders implements AutoCloseable {
     /** Leaving waits for the hand-over, which {@code cluster.drainSeconds} bounds. */
-    private static final Duration PATIENCE = Duration.ofHours(25);
+    private static final Duration TIMEOUT = Duration.ofHours(25);
 
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final QuicEndpoint endpoint;
@@ -51,7 +51,7 @@ public final class Orders implements AutoCloseable {
     public JsonNode give(ObjectNode order) throws IOException {
         try {
             Frame answer = Blocking.await(endpoint.connect(target)
-                    .compose(peer -> peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), PATIENCE)));
+                    .compose(peer -> peer.ask(StreamKind.MEMBERS, new Frame.Order(order.toString()), TIMEOUT)));
             return JsonMapper.shared().readTree(((Frame.Order) answer).json());
         } catch (PeerRefusedException refused) {
             throw new IOException(

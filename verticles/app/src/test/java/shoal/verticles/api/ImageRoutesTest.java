@@ -26,7 +26,7 @@ import shoal.verticles.launcher.RoleProcess;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Pictures through each API of a swarm in this process. Bodies are written with single quotes. */
+/** Images through each API of a swarm in this process. Bodies are written with single quotes. */
 @Timeout(180)
 final class ImageRoutesTest {
     private static final String QUESTION = "'What is in the picture?'";
@@ -45,7 +45,7 @@ final class ImageRoutesTest {
         web = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0, "/", exchange -> {
             exchange.getResponseHeaders().add("Location", origin("localhost"));
             exchange.sendResponseHeaders(exchange.getRequestURI().getPath().equals("/moved") ? 302 : 200, 0);
-            Files.copy(TinyModels.ofPictures("square.png"), exchange.getResponseBody());
+            Files.copy(TinyModels.ofImages("square.png"), exchange.getResponseBody());
             exchange.close();
         });
         web.start();
@@ -91,8 +91,8 @@ final class ImageRoutesTest {
                         .body());
     }
 
-    private static String message(String picture) {
-        return "'temperature':0,'max_tokens':24,'messages':[{'role':'user','content':[" + picture
+    private static String message(String image) {
+        return "'temperature':0,'max_tokens':24,'messages':[{'role':'user','content':[" + image
                 + ",{'type':'text','text':" + QUESTION + "}]}]";
     }
 
@@ -134,7 +134,7 @@ final class ImageRoutesTest {
     }
 
     @Test
-    void thePrefixCacheTellsPicturesOfOneSizeApart() throws Exception {
+    void thePrefixCacheTellsImagesOfOneSizeApart() throws Exception {
         String cached = "/usage/prompt_tokens_details/cached_tokens";
         chat(TinyModels.base64("square.png"));
         assertEquals(96, chat(TinyModels.base64("square.png")).at(cached).asInt());
@@ -150,13 +150,13 @@ final class ImageRoutesTest {
     }
 
     @Test
-    void badPicturesAreRefusedWithTheRemedy() throws Exception {
+    void badImagesAreRefusedWithTheRemedy() throws Exception {
         assertRefused(TinyModels.base64("square.png").substring(0, 400), "save it again");
-        assertRefused(TinyModels.ofPictures("square.png").toUri().toString(), "send data:");
+        assertRefused(TinyModels.ofImages("square.png").toUri().toString(), "send data:");
     }
 
     @Test
-    void aDamagedPictureBlocksOnlyItsOwnMessage() throws Exception {
+    void aDamagedImageBlocksOnlyItsOwnMessage() throws Exception {
         String damaged = TinyModels.base64("square.png").substring(0, 404);
         assertRefused(damaged, "save it again");
         JsonNode later = ask(

@@ -140,7 +140,7 @@ final class RecentFamiliesIT {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void anAnswerAboutAPictureSurvivesItsLastStageAndItsFirst(int family) throws Exception {
+    void anAnswerAboutAImageSurvivesItsLastStageAndItsFirst(int family) throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(family, model);
         Path seeds = program.seeds(model, 2);
@@ -203,13 +203,13 @@ final class RecentFamiliesIT {
     }
 
     @Test
-    void theChatTakesAPicture() throws Exception {
+    void theChatTakesAImage() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(2, model).at("/prompts/1");
         Program.Running chat = program.start("chat", "chat", "--model", model.toString(), "--json", "--tokens", "24");
         chat.process
                 .getOutputStream()
-                .write(("/image '" + TinyModels.ofPictures("wide.png") + "'\r\nWhat is in the picture?\r\n")
+                .write(("/image '" + TinyModels.ofImages("wide.png") + "'\r\nWhat is in the picture?\r\n")
                         .getBytes(StandardCharsets.UTF_8));
         chat.closeInput();
         chat.awaitExit();

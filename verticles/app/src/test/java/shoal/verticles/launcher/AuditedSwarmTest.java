@@ -217,7 +217,7 @@ class AuditedSwarmTest {
 
     @Test
     @Tag("slow")
-    void privateLayersRoundedRowsAndGuessesAccuseNobodyAndLeakNothing() throws Exception {
+    void privateLayersRoundedRowsAndDraftsAccuseNobodyAndLeakNothing() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
             swarm.start(
                     Role.COORDINATOR,

@@ -52,7 +52,7 @@ final class Fetch implements Sources.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
     private static final String FETCHING = "fetching";
     private static final long MILLI = 1_000_000L;
-    private static final long BEAT_MILLIS = 250;
+    private static final long HEARTBEAT_MILLIS = 250;
     private static final long LOOK_NANOS = 3_000 * MILLI;
     private static final long ANSWER_NANOS = 10_000 * MILLI;
     private static final long ASK_AGAIN_NANOS = 1_000 * MILLI;
@@ -105,7 +105,7 @@ final class Fetch implements Sources.Listener {
     private boolean gaveWay;
     private @Nullable Future<Hash256> hold;
     private boolean over;
-    private long beat = -1;
+    private long heartbeat = -1;
 
     Fetch(
             Vertx vertx,
@@ -202,7 +202,7 @@ final class Fetch implements Sources.Listener {
             origins.forEach(sources::add);
         }
         wanted.strangers().forEach(sources::addStranger);
-        beat = vertx.setPeriodic(BEAT_MILLIS, _ -> beat());
+        heartbeat = vertx.setPeriodic(HEARTBEAT_MILLIS, _ -> heartbeat());
         settings.webSeeds.forEach(this::addWebSeed);
         if (partial != null) {
             accept(partial.metainfo());
@@ -211,7 +211,7 @@ final class Fetch implements Sources.Listener {
         } else if (sources.isEmpty() && !settings.lookIn.isEmpty()) {
             identify();
         }
-        beat();
+        heartbeat();
     }
 
     /**
@@ -223,7 +223,7 @@ final class Fetch implements Sources.Listener {
             return;
         }
         described = file;
-        if (beat >= 0 && !deciding) {
+        if (heartbeat >= 0 && !deciding) {
             accept(named(file));
         }
     }
@@ -260,7 +260,7 @@ final class Fetch implements Sources.Listener {
 
     private void end() {
         over = true;
-        vertx.cancelTimer(beat);
+        vertx.cancelTimer(heartbeat);
         if (transfer != null) {
             transfer.stop();
         }
@@ -283,7 +283,7 @@ final class Fetch implements Sources.Listener {
     // ------------------------------------------------------------------------------------------------ sources
 
     /** Does the periodic work: reconnecting, repeating queries, searching for sources and detecting a stall. */
-    private void beat() {
+    private void heartbeat() {
         long now = MachineDriver.nowNanos();
         if (metainfo == null && !identifying && !deciding && now - startNanos > settings.stallSeconds * 1000L * MILLI) {
             failAfterAsking(
@@ -304,8 +304,8 @@ final class Fetch implements Sources.Listener {
                 return;
             }
             boolean isLong = source.questions.peek() == Source.Question.METADATA;
-            long patience = isLong ? settings.stallSeconds * 1000L * MILLI : ANSWER_NANOS;
-            if (!source.questions.isEmpty() && now - source.askedNanos > patience) {
+            long timeout = isLong ? settings.stallSeconds * 1000L * MILLI : ANSWER_NANOS;
+            if (!source.questions.isEmpty() && now - source.askedNanos > timeout) {
                 sources.drop(source, "does not answer");
             } else {
                 askOn(source);
@@ -330,7 +330,7 @@ final class Fetch implements Sources.Listener {
                 for (SignedRecord found : result.result().records()) {
                     sources.add(found.record().provider());
                 }
-                beat();
+                heartbeat();
             } else if (sources.areUselessWebSeeds()) {
                 torrentSources(key).onSuccess(others -> {
                     if (others.isEmpty() && sources.areUselessWebSeeds()) {
@@ -755,7 +755,7 @@ final class Fetch implements Sources.Listener {
             return;
         }
         finishing = true;
-        vertx.cancelTimer(beat);
+        vertx.cancelTimer(heartbeat);
         reach(Milestone.PIECES_COMPLETE, "all pieces of " + wanted.name() + " are here");
         reach(Milestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
         PieceTransfer pieces = Objects.requireNonNull(transfer);

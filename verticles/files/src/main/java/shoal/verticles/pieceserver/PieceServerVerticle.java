@@ -25,7 +25,7 @@ import shoal.verticles.store.ShardStore;
  * files are seeded, or after a timeout if there is much to hash.
  */
 public final class PieceServerVerticle extends VerticleBase {
-    private static final long START_PATIENCE_MILLIS = 10_000;
+    private static final long START_TIMEOUT_MILLIS = 10_000;
 
     private static final long LEAVE_MILLIS = 100;
 
@@ -85,7 +85,7 @@ public final class PieceServerVerticle extends VerticleBase {
         bus.listen(Addresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
         store.onRemoved(file -> context.runOnContext(_ -> catalog.forget(file.piecesRoot())));
         Promise<Void> started = Promise.promise();
-        vertx.setTimer(START_PATIENCE_MILLIS, _ -> started.tryComplete());
+        vertx.setTimer(START_TIMEOUT_MILLIS, _ -> started.tryComplete());
         String seedDirectory = profile.store().seedDirectory();
         Path tree = seedDirectory == null || directories.isEmpty()
                 ? null

@@ -85,7 +85,7 @@ final class SeedWatch {
         seen.remove(file);
     }
 
-    private Change look(int patience) {
+    private Change look(int timeout) {
         var settled = new ArrayList<Path>();
         Map<Path, BasicFileAttributes> now = list();
         now.forEach((file, attributes) -> {
@@ -93,7 +93,7 @@ final class SeedWatch {
             boolean same = before.isSame(attributes);
             int still = same ? Math.min(before.still + 1, STILL_LOOKS) : 0;
             boolean told = same && before.told;
-            if (!told && still >= patience) {
+            if (!told && still >= timeout) {
                 settled.add(file);
                 told = true;
             }

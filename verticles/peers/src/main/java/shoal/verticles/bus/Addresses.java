@@ -112,7 +112,7 @@ public final class Addresses {
     public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
 
     /** The inference stage answers. */
-    public static final Ask<Local.AskTranscripts, AuditMessage> WITNESS = new Ask<>("local.witness");
+    public static final Ask<Local.AskTranscripts, AuditMessage> TRANSCRIPT = new Ask<>("local.witness");
 
     /** The audit verticle answers with this machine's own claim. */
     public static final Ask<AuditMessage.Recompute, SignedClaim> RECOMPUTE = new Ask<>("local.recompute");

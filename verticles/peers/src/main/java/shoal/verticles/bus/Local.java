@@ -435,7 +435,7 @@ public sealed interface Local {
      * @param chosen the sampling settings that the model's recommendations must not replace
      * @param stop texts that end the generation, and are not part of it
      * @param truncation null if a prompt that is too long is refused
-     * @param chances whether each token's log probability is told
+     * @param logprobs whether each token's log probability is told
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
      * @param resumed null unless another coordinator has accepted the request before
      */
@@ -448,7 +448,7 @@ public sealed interface Local {
             List<String> stop,
             EndTokens endTokens,
             @Nullable Truncation truncation,
-            boolean chances,
+            boolean logprobs,
             boolean scorePrompt,
             Client client,
             @Nullable Resumed resumed)
@@ -456,7 +456,7 @@ public sealed interface Local {
         /** The same request for another text, or within other limits. */
         public StartGeneration asking(Prompt other, int tokens, List<String> stops, @Nullable Truncation cut) {
             return new StartGeneration(
-                    id, other, tokens, sampling, chosen, stops, endTokens, cut, chances, scorePrompt, client, resumed);
+                    id, other, tokens, sampling, chosen, stops, endTokens, cut, logprobs, scorePrompt, client, resumed);
         }
 
         @Override
@@ -483,7 +483,7 @@ public sealed interface Local {
                     stop,
                     endTokens,
                     truncation,
-                    chances,
+                    logprobs,
                     scorePrompt,
                     of,
                     from);
@@ -630,16 +630,16 @@ public sealed interface Local {
 
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
-        /** Comes once before the first piece, if asked for. @param chances as a piece's, for each prompt token but the first */
-        record PromptScored(List<List<Logprob>> chances) implements GenerationNews {}
+        /** Comes once before the first piece, if asked for. @param logprobs as a piece's, for each prompt token but the first */
+        record PromptScored(List<List<Logprob>> logprobs) implements GenerationNews {}
 
         /**
          * One token.
          *
          * @param events what can be shown now
-         * @param chances the token itself and after it the likeliest ones, if log probabilities were asked for, else none
+         * @param logprobs the token itself and after it the likeliest ones, if log probabilities were asked for, else none
          */
-        record Piece(List<ReplyEvent> events, List<Logprob> chances, ChosenToken token, Provenance provenance)
+        record Piece(List<ReplyEvent> events, List<Logprob> logprobs, ChosenToken token, Provenance provenance)
                 implements GenerationNews {}
 
         /**

@@ -51,7 +51,7 @@ final class Asking {
     private static final long WHY_MILLIS = 500;
 
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private final Vertx vertx;
     private final Peers endpoint;
@@ -204,7 +204,7 @@ final class Asking {
         if (own == null || request != null) {
             return Future.succeededFuture(Objects.requireNonNullElse(request, original));
         }
-        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), PATIENCE).transform(answer -> {
+        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), TIMEOUT).transform(answer -> {
             if (isNotReady(answer.cause())) {
                 return Future.failedFuture(answer.cause());
             }
@@ -240,7 +240,7 @@ final class Asking {
     }
 
     private static Future<Frame.OnDuty> duty(PeerConnection peer) {
-        return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), PATIENCE).map(Frame.OnDuty.class::cast);
+        return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), TIMEOUT).map(Frame.OnDuty.class::cast);
     }
 
     /** Where a model's root is not told, only the tokens that a coordinator repeats show that it has the same. So there must be some. */
@@ -374,7 +374,7 @@ final class Asking {
             }
             askingWhy = true;
             stream.peer()
-                    .ask(StreamKind.GENERATE, new Frame.AskWaiting(), PATIENCE)
+                    .ask(StreamKind.GENERATE, new Frame.AskWaiting(), TIMEOUT)
                     .onSuccess(answer -> {
                         askingWhy = false;
                         if (answer instanceof Frame.Waiting(String reason) && !reason.equals(waitingReason)) {

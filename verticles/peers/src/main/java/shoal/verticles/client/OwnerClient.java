@@ -17,7 +17,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** What a machine's owner asks of the node on it. */
 public final class OwnerClient {
-    private static final Duration PATIENCE = Duration.ofHours(24);
+    private static final Duration TIMEOUT = Duration.ofHours(24);
 
     private OwnerClient() {}
 
@@ -37,7 +37,7 @@ public final class OwnerClient {
                     new QuicEndpoint.Settings(
                             null, List.of(), Role.CLIENT, "", secret, software, QuicEndpoint.PROTOCOL)));
             Frame answer = Blocking.await(
-                    endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new Frame.Rest(rest), PATIENCE)));
+                    endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new Frame.Rest(rest), TIMEOUT)));
             Blocking.await(endpoint.close());
             if (answer instanceof Frame.Rested rested) {
                 return rested;

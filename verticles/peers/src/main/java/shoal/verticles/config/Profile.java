@@ -341,7 +341,7 @@ public record Profile(
         }
 
         /** @throws ProfileException for an entry that is no origin */
-        public Set<String> allowedPictureOrigins() {
+        public Set<String> allowedImageOrigins() {
             return origins("api.pictureOrigins", pictureOrigins);
         }
 

@@ -5,8 +5,8 @@ import java.time.Duration;
 
 /** The moment at which a series of blocking calls gives up, on the scale of {@link System#nanoTime}. */
 record Deadline(long nanos) {
-    static Deadline after(Duration patience) {
-        return new Deadline(System.nanoTime() + patience.toNanos());
+    static Deadline after(Duration timeout) {
+        return new Deadline(System.nanoTime() + timeout.toNanos());
     }
 
     boolean hasPassed() {

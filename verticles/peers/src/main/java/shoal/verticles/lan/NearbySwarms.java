@@ -74,19 +74,19 @@ public final class NearbySwarms {
     }
 
     /** Listens for the whole of {@code patience}, and returns at most 64 announcements, sorted by name. */
-    public static List<Found> find(InetAddress own, Duration patience) throws IOException {
-        return listen(own, patience, _ -> true, false);
+    public static List<Found> find(InetAddress own, Duration timeout) throws IOException {
+        return listen(own, timeout, _ -> true, false);
     }
 
     /** Returns as soon as a swarm of this owner is seen. */
-    public static Optional<Found> find(InetAddress own, byte[] ownerIdPrefix, Duration patience) throws IOException {
-        return listen(own, patience, found -> found.hasOwner(ownerIdPrefix), true).stream()
+    public static Optional<Found> find(InetAddress own, byte[] ownerIdPrefix, Duration timeout) throws IOException {
+        return listen(own, timeout, found -> found.hasOwner(ownerIdPrefix), true).stream()
                 .findFirst();
     }
 
-    private static List<Found> listen(
-            InetAddress own, Duration patience, Predicate<Found> isWanted, boolean oneIsEnough) throws IOException {
-        Deadline deadline = Deadline.after(patience);
+    private static List<Found> listen(InetAddress own, Duration timeout, Predicate<Found> isWanted, boolean oneIsEnough)
+            throws IOException {
+        Deadline deadline = Deadline.after(timeout);
         Subnet subnet = subnetOf(own);
         var all = new LinkedHashMap<String, Found>();
         var enough = new CountDownLatch(1);

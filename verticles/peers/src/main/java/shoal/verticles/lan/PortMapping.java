@@ -27,8 +27,8 @@ public final class PortMapping implements AutoCloseable {
 
     private static final Duration MIN_PAUSE = Duration.ofSeconds(1);
     private static final Duration MAX_PAUSE_AFTER_FAILURE = Duration.ofSeconds(30);
-    private static final Duration RENEWAL_PATIENCE = Duration.ofSeconds(6);
-    private static final Duration REMOVAL_PATIENCE = Duration.ofSeconds(2);
+    private static final Duration RENEWAL_TIMEOUT = Duration.ofSeconds(6);
+    private static final Duration REMOVAL_TIMEOUT = Duration.ofSeconds(2);
 
     private final Gateway.Finder finder;
     private final int port;
@@ -49,13 +49,13 @@ public final class PortMapping implements AutoCloseable {
      *
      * @throws IOException if there is no mapping; its message is the reason, as a clause for the user
      */
-    public static PortMapping open(int port, Duration patience) throws IOException {
-        return open(Gateway::find, port, patience);
+    public static PortMapping open(int port, Duration timeout) throws IOException {
+        return open(Gateway::find, port, timeout);
     }
 
-    static PortMapping open(Gateway.Finder finder, int port, Duration patience) throws IOException {
+    static PortMapping open(Gateway.Finder finder, int port, Duration timeout) throws IOException {
         Bounds.requireRange("port", port, 1, 65_535);
-        var mapping = new PortMapping(finder, port, negotiate(finder.find(), port, port, Deadline.after(patience)));
+        var mapping = new PortMapping(finder, port, negotiate(finder.find(), port, port, Deadline.after(timeout)));
         Thread.ofPlatform().daemon().name("port-mapping").start(mapping::keep);
         return mapping;
     }
@@ -85,7 +85,7 @@ public final class PortMapping implements AutoCloseable {
         closed.countDown();
         try {
             if (finder.find().equals(held.gateway())) {
-                held.protocol().unmap(held.grant(), Deadline.after(REMOVAL_PATIENCE));
+                held.protocol().unmap(held.grant(), Deadline.after(REMOVAL_TIMEOUT));
             }
         } catch (IOException failed) {
             LOG.warn("the router did not remove its forwarding of {}: {}", outside(), failed.getMessage());
@@ -168,7 +168,7 @@ public final class PortMapping implements AutoCloseable {
         // The machine may have moved to another network, where the old router's address is a stranger's.
         Gateway gateway = finder.find();
         int wanted = held.grant().port();
-        Deadline deadline = Deadline.after(RENEWAL_PATIENCE);
+        Deadline deadline = Deadline.after(RENEWAL_TIMEOUT);
         if (gateway.equals(held.gateway())) {
             try {
                 held = map(gateway, held.protocol(), wanted, deadline.share(0.5));

@@ -19,7 +19,7 @@ public final class Handshakes {
     private static final long SPIN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     /** This outlasts the repetition of one lost packet, and bounds all tries together. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private Handshakes() {}
 
@@ -30,7 +30,7 @@ public final class Handshakes {
      */
     public static long median(Endpoint port) throws IOException {
         var address = new InetSocketAddress(port.host(), port.port());
-        long end = System.nanoTime() + PATIENCE_NANOS;
+        long end = System.nanoTime() + TIMEOUT_NANOS;
         var times = new ArrayList<Long>();
         while (times.size() < TRIES) {
             try {

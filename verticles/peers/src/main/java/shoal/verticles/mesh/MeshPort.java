@@ -29,7 +29,7 @@ import shoal.codec.base.Hash256;
  */
 public final class MeshPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MeshPort.class);
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
     private static final int MAX_CALLERS = 256;
     static final Duration UNUSED = Duration.ofMinutes(1);
 
@@ -87,7 +87,7 @@ public final class MeshPort implements AutoCloseable {
         private SocketChannel awaitCall(int member) throws IOException {
             try {
                 SocketChannel channel = calls.getOrDefault(member, CompletableFuture.failedFuture(new IOException()))
-                        .get(PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+                        .get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 calls.remove(member);
                 return channel;
             } catch (TimeoutException | ExecutionException silent) {
@@ -176,7 +176,7 @@ public final class MeshPort implements AutoCloseable {
 
     private void admit(SocketChannel caller) {
         try {
-            caller.socket().setSoTimeout((int) PATIENCE.toMillis());
+            caller.socket().setSoTimeout((int) TIMEOUT.toMillis());
             byte[] ticket = caller.socket().getInputStream().readNBytes(Hash256.SIZE_BYTES);
             var call = ticket.length == Hash256.SIZE_BYTES ? expected.remove(Hash256.of(ticket)) : null;
             if (call == null || !call.complete(caller)) {
@@ -197,7 +197,7 @@ public final class MeshPort implements AutoCloseable {
     private static SocketChannel dial(Endpoint member, Hash256 ticket) throws IOException {
         SocketChannel channel = SocketChannel.open();
         try {
-            channel.socket().connect(new InetSocketAddress(member.host(), member.port()), (int) PATIENCE.toMillis());
+            channel.socket().connect(new InetSocketAddress(member.host(), member.port()), (int) TIMEOUT.toMillis());
             channel.write(ByteBuffer.wrap(ticket.toBytes()));
             return channel;
         } catch (IOException unreachable) {

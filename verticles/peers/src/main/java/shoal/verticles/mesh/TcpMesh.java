@@ -81,8 +81,8 @@ public final class TcpMesh implements Mesh {
     }
 
     @Override
-    public ByteBuffer receive(int rank, long patienceNanos, Runnable meanwhile) {
-        return receive(rank, SPIN_NANOS, patienceNanos, meanwhile);
+    public ByteBuffer receive(int rank, long timeoutNanos, Runnable meanwhile) {
+        return receive(rank, SPIN_NANOS, timeoutNanos, meanwhile);
     }
 
     @Override
@@ -90,7 +90,7 @@ public final class TcpMesh implements Mesh {
         return receive(rank, 0, FOREVER_NANOS, () -> {});
     }
 
-    private ByteBuffer receive(int rank, long spinNanos, long patienceNanos, Runnable meanwhile) {
+    private ByteBuffer receive(int rank, long spinNanos, long timeoutNanos, Runnable meanwhile) {
         Link link = link(rank);
         long heard = System.nanoTime();
         try {
@@ -105,10 +105,10 @@ public final class TcpMesh implements Mesh {
                 }
                 long now = System.nanoTime();
                 heard = link.receivedBytes() == before ? heard : now;
-                if (now - heard > patienceNanos) {
-                    throw new IOException("it was silent for " + TimeUnit.NANOSECONDS.toMillis(patienceNanos) + " ms");
+                if (now - heard > timeoutNanos) {
+                    throw new IOException("it was silent for " + TimeUnit.NANOSECONDS.toMillis(timeoutNanos) + " ms");
                 } else if (now - heard >= spinNanos) {
-                    sleep(rank, patienceNanos - (now - heard));
+                    sleep(rank, timeoutNanos - (now - heard));
                 } else {
                     meanwhile.run();
                     if (now - heard > YIELD_NANOS) {

@@ -15,7 +15,7 @@ import shoal.codec.wire.StreamKind;
 /** Measures how long packets take to peers and back: the best of a few questions that need no work. */
 public final class RoundTrips {
     private static final int TRIES = 4;
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     private RoundTrips() {}
 
@@ -29,7 +29,7 @@ public final class RoundTrips {
                 continue;
             }
             Promise<Void> connected = Promise.promise();
-            long timer = endpoint.vertx().setTimer(PATIENCE.toMillis(), _ -> connected.tryComplete());
+            long timer = endpoint.vertx().setTimer(TIMEOUT.toMillis(), _ -> connected.tryComplete());
             endpoint.connect(peer)
                     .compose(connection -> ping(connection, best, TRIES))
                     .onComplete(_ -> {
@@ -46,7 +46,7 @@ public final class RoundTrips {
             return Future.succeededFuture();
         }
         long asked = System.nanoTime();
-        return peer.ask(StreamKind.DHT, new Frame.Ping(), PATIENCE).compose(_ -> {
+        return peer.ask(StreamKind.DHT, new Frame.Ping(), TIMEOUT).compose(_ -> {
             best.merge(peer.id(), System.nanoTime() - asked, Math::min);
             return ping(peer, best, tries - 1);
         });

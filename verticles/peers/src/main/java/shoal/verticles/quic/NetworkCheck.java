@@ -24,7 +24,7 @@ import shoal.verticles.quic.NetworkFacts.Strangers;
 
 /** The asker's side of {@link OutsideCheck}: one run against one relay. On the endpoint's event loop. */
 final class NetworkCheck {
-    private static final long PATIENCE_MILLIS = 3000;
+    private static final long TIMEOUT_MILLIS = 3000;
 
     /** For the relay's datagrams, which it sent before it said so. */
     private static final long KNOCK_MILLIS = 400;
@@ -106,7 +106,7 @@ final class NetworkCheck {
         long nonce = Seal.RANDOM.nextLong();
         return peer.open(StreamKind.RELAY).compose(stream -> {
             Promise<Seen> seen = Promise.promise();
-            Future<Seen> bounded = seen.future().timeout(PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+            Future<Seen> bounded = seen.future().timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             var state = new Object() {
                 boolean begun;
                 boolean knocked;

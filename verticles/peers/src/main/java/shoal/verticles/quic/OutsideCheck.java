@@ -22,7 +22,7 @@ import shoal.verticles.peer.FrameStream;
 final class OutsideCheck {
     private static final int MAX_AT_ONCE = 8;
     private static final int COPIES = 3;
-    private static final long PATIENCE_MILLIS = 5000;
+    private static final long TIMEOUT_MILLIS = 5000;
 
     private final Routing routing;
     private final Set<DatagramSocket> sockets = new HashSet<>();
@@ -44,7 +44,7 @@ final class OutsideCheck {
         DatagramSocket socket = routing.vertx()
                 .createDatagramSocket(new DatagramSocketOptions().setIpV6(asker.getAddress() instanceof Inet6Address));
         sockets.add(socket);
-        long timer = routing.vertx().setTimer(PATIENCE_MILLIS, _ -> stream.reset());
+        long timer = routing.vertx().setTimer(TIMEOUT_MILLIS, _ -> stream.reset());
         stream.onClose(() -> {
             routing.vertx().cancelTimer(timer);
             sockets.remove(socket);

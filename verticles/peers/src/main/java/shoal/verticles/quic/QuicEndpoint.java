@@ -81,7 +81,7 @@ public final class QuicEndpoint implements Peers {
     public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
 
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
-    private static final Timeouts PATIENCE =
+    private static final Timeouts TIMEOUT =
             new Timeouts(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
 
     private static final long CONNECTION_WINDOW_BYTES = 64L << 20;
@@ -99,7 +99,7 @@ public final class QuicEndpoint implements Peers {
     private final VertxInternal vertx;
     private final Identity identity;
     private final Settings settings;
-    private final Timeouts patience;
+    private final Timeouts timeout;
     private final int maxTaken;
     private final ContextInternal loop;
     private final Map<StreamKind, Acceptor> acceptors = new ConcurrentHashMap<>();
@@ -179,11 +179,11 @@ public final class QuicEndpoint implements Peers {
         }
     }
 
-    private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Timeouts patience, int maxTaken) {
+    private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Timeouts timeout, int maxTaken) {
         this.vertx = (VertxInternal) vertx;
         this.identity = identity;
         this.settings = settings;
-        this.patience = patience;
+        this.timeout = timeout;
         this.maxTaken = maxTaken;
         this.loop = this.vertx.createEventLoopContext();
         this.gate = new Gate(identity.nodeId(), settings);
@@ -196,24 +196,24 @@ public final class QuicEndpoint implements Peers {
 
     /** Opens the endpoint. Fails with one line if the port is taken. */
     public static Future<QuicEndpoint> open(Vertx vertx, Identity identity, Settings settings) {
-        return open(vertx, identity, settings, PATIENCE, MAX_TAKEN);
+        return open(vertx, identity, settings, TIMEOUT, MAX_TAKEN);
     }
 
     /** @param maxTaken connections that others may have made at once */
     static Future<QuicEndpoint> open(
-            Vertx vertx, Identity identity, Settings settings, Timeouts patience, int maxTaken) {
+            Vertx vertx, Identity identity, Settings settings, Timeouts timeout, int maxTaken) {
         String unavailable = NativeQuic.whyUnavailable();
         if (unavailable != null) {
             return Future.failedFuture(new IllegalStateException(
                     "QUIC cannot be used here: " + unavailable + ". What can be: shoal doctor"));
         }
-        var endpoint = new QuicEndpoint(vertx, identity, settings, patience, maxTaken);
+        var endpoint = new QuicEndpoint(vertx, identity, settings, timeout, maxTaken);
         Promise<QuicEndpoint> opened = endpoint.vertx.promise();
         endpoint.loop.runOnContext(_ -> endpoint.gate
                 .prepare(endpoint.loop)
                 .compose(_ -> endpoint.start())
                 .onSuccess(_ -> endpoint.pings =
-                        endpoint.vertx.setPeriodic(patience.ping().toMillis(), _ -> endpoint.ping()))
+                        endpoint.vertx.setPeriodic(timeout.ping().toMillis(), _ -> endpoint.ping()))
                 .map(endpoint)
                 .onComplete(opened));
         return opened.future();
@@ -230,7 +230,7 @@ public final class QuicEndpoint implements Peers {
     void pingNow() {
         long now = System.nanoTime();
         for (QuicPeer peer : List.copyOf(connections)) {
-            if (peer.isUsed(now, patience.unused().toNanos())) {
+            if (peer.isUsed(now, timeout.unused().toNanos())) {
                 peer.say(new Frame.Ping());
             }
         }
@@ -242,7 +242,7 @@ public final class QuicEndpoint implements Peers {
      */
     private void noticeSleep() {
         long now = wallClock.millis();
-        if (now - awakeAtMillis > PATIENCE.idle().toMillis()) {
+        if (now - awakeAtMillis > TIMEOUT.idle().toMillis()) {
             fromBeforeSleep.addAll(peers.values());
             peers.clear();
             dialing.values().removeIf(Future::isComplete);
@@ -339,7 +339,7 @@ public final class QuicEndpoint implements Peers {
         transport.setInitialMaxStreamDataBidiLocal(STREAM_WINDOW_BYTES);
         transport.setInitialMaxStreamDataBidiRemote(STREAM_WINDOW_BYTES);
         transport.setInitialMaxStreamsBidi(MAX_STREAMS);
-        transport.setMaxIdleTimeout(patience.idle());
+        transport.setMaxIdleTimeout(timeout.idle());
         if (payloadBytes != UdpTuning.LOOPBACK_PAYLOAD_BYTES && !Boolean.getBoolean(CUBIC_PROPERTY)) {
             transport.setCongestionControlAlgorithm(BBR); // there a lost datagram does not mean a full path
         }
@@ -600,7 +600,7 @@ public final class QuicEndpoint implements Peers {
     /** The gate has let a peer in that dialled. @throws PeerRefusedException if too many have rights already */
     void makeRoom(QuicConnection connection, Right right) {
         if (right == Right.GUEST) {
-            strangers.welcomed(connection, patience.guest());
+            strangers.welcomed(connection, timeout.guest());
             return;
         }
         long taken = connections.stream()

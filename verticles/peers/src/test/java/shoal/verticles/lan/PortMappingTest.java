@@ -23,13 +23,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 
 class PortMappingTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @ParameterizedTest
     @ValueSource(strings = {"PCP", "NAT-PMP", "UPnP"})
     void opensAndRemovesAPort(String protocol) throws IOException {
         try (var router = new LoopbackRouter(protocol)) {
-            try (var mapping = PortMapping.open(router::gateway, 7000, PATIENCE)) {
+            try (var mapping = PortMapping.open(router::gateway, 7000, TIMEOUT)) {
                 assertEquals(protocol, mapping.how());
                 assertEquals("203.0.113.7", mapping.outside().host());
                 assertEquals(Map.of(mapping.outside().port(), 7000), router.forwarded);
@@ -57,7 +57,7 @@ class PortMappingTest {
             first.lifetime = 2;
             var router = new AtomicReference<>(first);
             var changes = new LinkedBlockingQueue<Endpoint>();
-            try (var mapping = PortMapping.open(() -> router.get().gateway(), 7000, PATIENCE)) {
+            try (var mapping = PortMapping.open(() -> router.get().gateway(), 7000, TIMEOUT)) {
                 mapping.onChange(changes::add);
                 first.outer = "203.0.113.8";
                 assertEquals(new Endpoint("203.0.113.8", 7001), changes.poll(60, TimeUnit.SECONDS));
@@ -73,7 +73,7 @@ class PortMappingTest {
         try (var router = new LoopbackRouter("UPnP")) {
             router.forwarded.put(7000, 22);
             router.onlyPermanentLeases = true;
-            try (var mapping = PortMapping.open(router::gateway, 7000, PATIENCE)) {
+            try (var mapping = PortMapping.open(router::gateway, 7000, TIMEOUT)) {
                 assertNotEquals(7000, mapping.outside().port());
                 assertEquals(7000, router.forwarded.get(mapping.outside().port()));
             }
@@ -106,7 +106,7 @@ class PortMappingTest {
                 assertThrows(
                         Datagrams.NoAnswerException.class,
                         () -> new Pcp(router.gateway(), 7000)
-                                .map(7000, PATIENCE, Deadline.after(Duration.ofMillis(100))));
+                                .map(7000, TIMEOUT, Deadline.after(Duration.ofMillis(100))));
             }
         }
     }
@@ -176,7 +176,7 @@ class PortMappingTest {
     }
 
     private static String refusal(LoopbackRouter router) {
-        return assertThrows(IOException.class, () -> PortMapping.open(router::gateway, 7000, PATIENCE))
+        return assertThrows(IOException.class, () -> PortMapping.open(router::gateway, 7000, TIMEOUT))
                 .getMessage();
     }
 }

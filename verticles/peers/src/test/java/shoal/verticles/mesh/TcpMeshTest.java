@@ -24,7 +24,7 @@ import shoal.codec.base.Hash256;
 @Timeout(120)
 class TcpMeshTest {
     private static final Hash256 KEY = Hash256.sha256(new byte[1]);
-    private static final long PATIENCE = TimeUnit.MINUTES.toNanos(1);
+    private static final long TIMEOUT = TimeUnit.MINUTES.toNanos(1);
 
     private final MeshPort port = new MeshPort(new Endpoint("127.0.0.1", 0));
 
@@ -59,7 +59,7 @@ class TcpMeshTest {
             port.closeIfUnused(later + minute - 1);
             MeshPort.probe(address);
             port.closeIfUnused(later + minute);
-            long until = System.nanoTime() + PATIENCE / 2;
+            long until = System.nanoTime() + TIMEOUT / 2;
             // The system frees the port once the thread that accepts has woken.
             assertThrows(IOException.class, () -> {
                 while (System.nanoTime() - until < 0) {
@@ -67,7 +67,7 @@ class TcpMeshTest {
                 }
             });
             pair.leader().send(1, message(8));
-            assertEquals(message(8), pair.helper().receive(0, PATIENCE, () -> {}));
+            assertEquals(message(8), pair.helper().receive(0, TIMEOUT, () -> {}));
         }
         link().close();
     }
@@ -96,7 +96,7 @@ class TcpMeshTest {
                     },
                     task -> Thread.ofPlatform().start(task));
             for (int size : sizes) {
-                assertEquals(message(size), pair.leader().receive(1, PATIENCE, () -> {}));
+                assertEquals(message(size), pair.leader().receive(1, TIMEOUT, () -> {}));
             }
             pair.leader().send(1, message(1));
             while (!pair.leader().isDrained(1) && !helper.isDone()) {

@@ -235,12 +235,12 @@ class QuicEndpointTest {
     /** Pings go as long as a stream is open, though nobody says a word on it; when nothing answers them, the peer is lost. */
     @Test
     void aSilentPeerIsKeptAndADeadOneIsNoticed() throws Exception {
-        var patience = new QuicEndpoint.Timeouts(
+        var timeout = new QuicEndpoint.Timeouts(
                 Duration.ofMillis(1500), Duration.ofMillis(150), Duration.ofMillis(1), Duration.ofSeconds(30));
-        QuicEndpoint server = open(patience);
+        QuicEndpoint server = open(timeout);
         server.onStream(StreamKind.STAGE, stream -> stream.onFrame(_ -> {}));
         try (UdpPath path = new UdpPath(server.bound(), UdpPath.Conditions.of(0, 0), 1)) {
-            QuicEndpoint client = open(patience);
+            QuicEndpoint client = open(timeout);
             var lost = new CountDownLatch(2);
             client.onPeerLost(_ -> lost.countDown());
             server.onPeerLost(_ -> lost.countDown());
@@ -249,7 +249,7 @@ class QuicEndpointTest {
             var closed = new CountDownLatch(1);
             stream.onClose(closed::countDown);
             long start = System.nanoTime();
-            while (System.nanoTime() - start < patience.idle().toNanos() * 2) {
+            while (System.nanoTime() - start < timeout.idle().toNanos() * 2) {
                 assertFalse(closed.await(100, TimeUnit.MILLISECONDS), "a silent stream was given up");
             }
             assertTrue(peer.isOpen());
@@ -277,13 +277,13 @@ class QuicEndpointTest {
 
     @Test
     void onePeerCannotHaveMoreConnectionsThanAllTogether() {
-        var patience = new QuicEndpoint.Timeouts(
+        var timeout = new QuicEndpoint.Timeouts(
                 Duration.ofSeconds(60), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
-        QuicEndpoint server = open(Identity.create(), patience, 2);
+        QuicEndpoint server = open(Identity.create(), timeout, 2);
         Identity same = Identity.create();
-        assertTrue(await(open(same, patience, 2).connect(server.bound())).isOpen());
-        assertTrue(await(open(same, patience, 2).connect(server.bound())).isOpen());
-        Future<?> third = open(same, patience, 2).connect(server.bound());
+        assertTrue(await(open(same, timeout, 2).connect(server.bound())).isOpen());
+        assertTrue(await(open(same, timeout, 2).connect(server.bound())).isOpen());
+        Future<?> third = open(same, timeout, 2).connect(server.bound());
         var failure = assertThrows(CompletionException.class, () -> await(third));
         assertInstanceOf(PeerRefusedException.class, failure.getCause());
     }
@@ -295,16 +295,16 @@ class QuicEndpointTest {
         return endpoint;
     }
 
-    private QuicEndpoint open(QuicEndpoint.Timeouts patience) {
-        return open(Identity.create(), patience, 8);
+    private QuicEndpoint open(QuicEndpoint.Timeouts timeout) {
+        return open(Identity.create(), timeout, 8);
     }
 
-    private QuicEndpoint open(Identity identity, QuicEndpoint.Timeouts patience, int maxTaken) {
+    private QuicEndpoint open(Identity identity, QuicEndpoint.Timeouts timeout, int maxTaken) {
         QuicEndpoint endpoint = await(QuicEndpoint.open(
                 vertx,
                 identity,
                 settings("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL),
-                patience,
+                timeout,
                 maxTaken));
         opened.add(endpoint);
         return endpoint;

@@ -30,7 +30,7 @@ import shoal.verticles.quic.QuicEndpoint;
 /** Asks for no magic packet, since that would leave by this machine's real network; WakeIT does so in namespaces. */
 @Timeout(60)
 class WakeVerticleTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private final Vertx vertx = Vertx.vertx();
 
@@ -51,13 +51,13 @@ class WakeVerticleTest {
         assertEquals(
                 new Frame.WakeDone(false),
                 fromCoordinator
-                        .ask(StreamKind.WAKE, new Frame.AskWakeOffer(), PATIENCE)
+                        .ask(StreamKind.WAKE, new Frame.AskWakeOffer(), TIMEOUT)
                         .await());
 
         PeerConnection fromNode = open(Role.NODE).connect(node.contact()).await();
         PeerRefusedException refusal = assertThrows(
                 PeerRefusedException.class,
-                () -> fromNode.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), PATIENCE)
+                () -> fromNode.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), TIMEOUT)
                         .await());
         assertEquals(ErrorCode.NOT_ALLOWED, refusal.code());
         assertFalse(WakeRequest.send(fromNode, _ -> {}).await());

@@ -81,7 +81,8 @@ public final class AuditVerticle extends VerticleBase {
             case AuditMessage.Transcribe _,
                     AuditMessage.StopTranscribing _,
                     AuditMessage.AskClaim _,
-                    AuditMessage.AskRows _ -> bus.ask(Addresses.WITNESS, new Local.AskTranscripts(from.id(), question));
+                    AuditMessage.AskRows _ ->
+                bus.ask(Addresses.TRANSCRIPT, new Local.AskTranscripts(from.id(), question));
             case AuditMessage.Recompute wish -> {
                 requireCoordinator(from);
                 boolean mayFetch =

@@ -65,18 +65,18 @@ final class ExpertDownload {
     /**
      * Fills the buffer, and returns the margins of its parts. Nothing is verified yet.
      *
-     * @param patienceNanos for each frame
+     * @param timeoutNanos for each frame
      * @throws PeerRefusedException with {@link ErrorCode#LOST} if the peer is gone or too slow
      */
-    List<RangeProof.Margins> await(ExpertBuffer into, long patienceNanos) throws InterruptedException {
+    List<RangeProof.Margins> await(ExpertBuffer into, long timeoutNanos) throws InterruptedException {
         boolean whole = false;
         try {
             var all = new ArrayList<RangeProof.Margins>();
             for (int part = 0; part < proofs.size(); part++) {
                 RangeProof.Margins margins = proofs.get(part).emptyMargins();
-                fill(ByteBuffer.wrap(margins.before()), patienceNanos);
-                fill(into.part(part).asByteBuffer(), patienceNanos);
-                fill(ByteBuffer.wrap(margins.after()), patienceNanos);
+                fill(ByteBuffer.wrap(margins.before()), timeoutNanos);
+                fill(into.part(part).asByteBuffer(), timeoutNanos);
+                fill(ByteBuffer.wrap(margins.after()), timeoutNanos);
                 all.add(margins);
             }
             whole = true;
@@ -94,10 +94,10 @@ final class ExpertDownload {
         return fromMemory;
     }
 
-    private void fill(ByteBuffer target, long patienceNanos) throws InterruptedException {
+    private void fill(ByteBuffer target, long timeoutNanos) throws InterruptedException {
         while (target.hasRemaining()) {
             if (!unread.hasRemaining()) {
-                unread = next(patienceNanos);
+                unread = next(timeoutNanos);
             }
             int count = Math.min(unread.remaining(), target.remaining());
             target.put(unread.slice(unread.position(), count));
@@ -105,8 +105,8 @@ final class ExpertDownload {
         }
     }
 
-    private ByteBuffer next(long patienceNanos) throws InterruptedException {
-        return switch (frames.poll(patienceNanos, TimeUnit.NANOSECONDS)) {
+    private ByteBuffer next(long timeoutNanos) throws InterruptedException {
+        return switch (frames.poll(timeoutNanos, TimeUnit.NANOSECONDS)) {
             case null -> throw new PeerRefusedException(ErrorCode.LOST, "it does not answer");
             case Frame.ExpertData data -> {
                 // A peer that trickles tiny frames must not hold a token for as long as it likes.

@@ -163,10 +163,10 @@ public final class HolderClient implements AutoCloseable {
     /**
      * Blocks until the buffer holds the expert's verified bytes.
      *
-     * @param patienceNanos for how long the peer may send nothing
+     * @param timeoutNanos for how long the peer may send nothing
      * @throws PeerRefusedException if it does not come, or is wrong
      */
-    public Fetched fetch(NodeId peer, ExpertId id, ExpertBuffer into, long patienceNanos) throws InterruptedException {
+    public Fetched fetch(NodeId peer, ExpertId id, ExpertBuffer into, long timeoutNanos) throws InterruptedException {
         Followed holder = followed.get(peer);
         if (holder == null) {
             throw new PeerRefusedException(ErrorCode.LOST, "it is gone");
@@ -179,7 +179,7 @@ public final class HolderClient implements AutoCloseable {
                 _ -> download.begin(holder.peer, new Frame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
         List<RangeProof.Margins> margins;
         try {
-            margins = download.await(into, patienceNanos);
+            margins = download.await(into, timeoutNanos);
         } catch (PeerRefusedException refused) {
             if (refused.code() != ErrorCode.BUSY && refused.code() != ErrorCode.NOT_FOUND) {
                 doubt(holder);

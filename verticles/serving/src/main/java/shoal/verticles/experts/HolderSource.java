@@ -47,9 +47,9 @@ public final class HolderSource implements ExpertSource {
     /** For so long after a stage has opened, or its file has grown, experts may still be about to come. */
     private static final long COMING_NANOS = TimeUnit.SECONDS.toNanos(8);
 
-    private static final long LEAST_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final long LAST_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final int PATIENCE_IN_COSTS = 8;
+    private static final long LEAST_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long LAST_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final int TIMEOUT_IN_COSTS = 8;
     private static final long LOOK_AGAIN_MILLIS = 50;
 
     /** One in so many results of other machines is computed here too. */
@@ -169,7 +169,7 @@ public final class HolderSource implements ExpertSource {
                     LOG.debug("{} did not come from {}: {}", id, best.source(), refused.getMessage());
                     if (refused.code() == ErrorCode.BUSY
                             && offers.size() == 1
-                            && System.nanoTime() - begun < LAST_PATIENCE_NANOS) {
+                            && System.nanoTime() - begun < LAST_TIMEOUT_NANOS) {
                         Thread.sleep(LOOK_AGAIN_MILLIS);
                         continue;
                     }
@@ -199,15 +199,15 @@ public final class HolderSource implements ExpertSource {
         if (peer == null) {
             disk.read(id, into);
         } else {
-            long patience = Math.max(
-                    isLast && !offer.isSuspect() ? LAST_PATIENCE_NANOS : LEAST_PATIENCE_NANOS,
-                    PATIENCE_IN_COSTS * offer.nanos());
+            long timeout = Math.max(
+                    isLast && !offer.isSuspect() ? LAST_TIMEOUT_NANOS : LEAST_TIMEOUT_NANOS,
+                    TIMEOUT_IN_COSTS * offer.nanos());
             HolderClient.Fetched fetched;
             try {
-                fetched = client.fetch(peer, id, into, patience);
+                fetched = client.fetch(peer, id, into, timeout);
             } catch (PeerRefusedException refused) {
                 long now = System.nanoTime();
-                if (now - begun >= patience) {
+                if (now - begun >= timeout) {
                     table.moved(
                             source,
                             own.expertBytes(id.layer()),
@@ -284,7 +284,7 @@ public final class HolderSource implements ExpertSource {
         int slots = (int) Math.max(1, cache().limitBytes() / own.expertBytes(id.layer()));
         long begun = System.nanoTime();
         CompletableFuture<float[]> result = client.run(
-                        peer, id, rows, Math.max(LEAST_PATIENCE_NANOS, PATIENCE_IN_COSTS * offer.nanos()))
+                        peer, id, rows, Math.max(LEAST_TIMEOUT_NANOS, TIMEOUT_IN_COSTS * offer.nanos()))
                 .whenComplete((_, failure) -> {
                     long now = System.nanoTime();
                     if (failure == null || failure.getCause() instanceof TimeoutException) {

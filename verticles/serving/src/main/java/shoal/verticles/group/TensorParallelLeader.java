@@ -254,14 +254,14 @@ final class TensorParallelLeader implements Membership {
         }
     }
 
-    private <T> Future<T> ask(int rank, GroupMessage question, Class<T> answer, Duration patience) {
+    private <T> Future<T> ask(int rank, GroupMessage question, Class<T> answer, Duration timeout) {
         return around.peers()
                 .connect(group.members().get(rank))
                 .compose(peer -> {
                     Surroundings.hostOf(peer);
-                    return peer.ask(StreamKind.GROUP, GroupCodec.write(question), patience);
+                    return peer.ask(StreamKind.GROUP, GroupCodec.write(question), timeout);
                 })
-                .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+                .timeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .map(GroupCodec::read)
                 .map(reply -> {
                     if (!answer.isInstance(reply)) {

@@ -109,11 +109,11 @@ public final class GuardVerticle extends VerticleBase {
         stream.onFrame(frame -> {
             boolean fromAbove = mayWatch(stream.peer());
             switch (frame) {
-                case Frame.Beat beat
+                case Frame.Beat heartbeat
                 when fromAbove -> {
-                    newest = beat.epoch().compareTo(newest) > 0 ? beat.epoch() : newest;
-                    watchers.put(stream, beat.number());
-                    replies.add(new Frame.BeatBack(beat.number(), newest, availability, wirePort));
+                    newest = heartbeat.epoch().compareTo(newest) > 0 ? heartbeat.epoch() : newest;
+                    watchers.put(stream, heartbeat.number());
+                    replies.add(new Frame.BeatBack(heartbeat.number(), newest, availability, wirePort));
                     stream.send(List.copyOf(replies));
                     replies.clear();
                 }

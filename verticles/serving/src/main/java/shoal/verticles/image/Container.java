@@ -12,7 +12,7 @@ import javax.imageio.stream.MemoryCacheImageInputStream;
 import shoal.codec.base.MalformedException;
 
 /**
- * The segments of a picture file, read without decoding: its size and orientation, and what would make decoding unbounded. A
+ * The segments of an image file, read without decoding: its size and orientation, and what would make decoding unbounded. A
  * constructor throws {@link IndexOutOfBoundsException} if the file is cut off.
  */
 abstract sealed class Container permits BmpFile, GifFile, JpegFile, PngFile, WebpFile {
@@ -98,7 +98,7 @@ abstract sealed class Container permits BmpFile, GifFile, JpegFile, PngFile, Web
                 }
             }
         } catch (IndexOutOfBoundsException damaged) {
-            // Viewers show a picture with damaged metadata as it is stored.
+            // Viewers show an image with damaged metadata as it is stored.
         }
     }
 

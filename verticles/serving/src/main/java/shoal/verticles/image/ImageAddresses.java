@@ -13,7 +13,7 @@ import shoal.codec.base.WebAddress;
 import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
-/** Gets the bytes behind the URL of a picture: a data URL, or a web address of an allowed origin. Blocking. */
+/** Gets the bytes behind the URL of an image: a data URL, or a web address of an allowed origin. Blocking. */
 public final class ImageAddresses {
     private static final Duration SILENCE = Duration.ofSeconds(10);
     private static final Duration ALL_DOWNLOADS = Duration.ofSeconds(30);
@@ -28,7 +28,7 @@ public final class ImageAddresses {
         this.origins = origins;
     }
 
-    /** @throws MalformedException with a message that can follow the picture's name */
+    /** @throws MalformedException with a message that can follow the image's name */
     public byte[] read(String url) {
         String text = url.strip();
         if (text.regionMatches(true, 0, "data:", 0, 5)) {

@@ -8,8 +8,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 
 /**
- * A picture file whose size is checked but which is not decoded yet. Its format is told by its content. Every failure is a
- * {@link MalformedException} whose message can follow the picture's name. Blocking.
+ * An image file whose size is checked but which is not decoded yet. Its format is told by its content. Every failure is a
+ * {@link MalformedException} whose message can follow the image's name. Blocking.
  */
 public final class ImageFile {
     public static final int MAX_BYTES = 20 << 20;

@@ -151,7 +151,7 @@ final class JpegFile extends Container {
         return hasJfif || (adobeTransform < 0 ? !namesRgb : adobeTransform > 0);
     }
 
-    /** The JDK repeats their rows, and browsers interpolate them. A camera's picture has such bands once it was turned without loss. */
+    /** The JDK repeats their rows, and browsers interpolate them. A camera's image has such bands once it was turned without loss. */
     private int[] bandsWithHalfTheRows(int bands) {
         int[] factors = IntStream.range(0, bands)
                 .map(band -> unsigned(frame + 11 + 3 * band))

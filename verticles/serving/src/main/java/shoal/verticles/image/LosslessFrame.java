@@ -28,7 +28,7 @@ final class LosslessFrame {
 
     private final LosslessBits in;
 
-    /** An image with one pixel for each square of the picture. */
+    /** An image with one pixel for each square of the image. */
     private record Blocks(int bits, int columns, int[] pixels) {
         int at(int x, int y) {
             return pixels[(y >> bits) * columns + (x >> bits)];

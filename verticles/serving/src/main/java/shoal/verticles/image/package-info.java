@@ -1,4 +1,4 @@
-/** Decodes picture files, within bounds. */
+/** Decodes image files, within bounds. */
 @NullMarked
 package shoal.verticles.image;
 

@@ -145,7 +145,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         bus.answerLocally(Addresses.STAND_BY, standBy::ready);
         var witnesses = new TranscriptService(endpoint, profile, host, compute);
         bus.answerLocally(
-                Addresses.WITNESS,
+                Addresses.TRANSCRIPT,
                 wish -> witnesses.answer(
                         wish, members.values().stream().collect(Collectors.toMap(Member::task, Member::stage))));
         bus.answerLocally(Addresses.TRACE, wish -> {
@@ -349,7 +349,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         profile.compute().replayBytes(),
                         shelf,
                         nanos -> host.computed(stage, nanos))
-                .paged(host.expertCache(stage), StagePaging.PATIENCE_NANOS);
+                .paged(host.expertCache(stage), StagePaging.TIMEOUT_NANOS);
     }
 
     private Future<Stage> stageOf(Command.ExecuteTask task) {

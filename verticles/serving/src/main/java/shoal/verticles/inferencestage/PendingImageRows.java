@@ -10,7 +10,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 
-/** The picture rows that came for the first stage's next micro-batch. On the computing thread alone. */
+/** The image rows that came for the first stage's next micro-batch. On the computing thread alone. */
 final class PendingImageRows {
     private final List<Frame.PictureRows> frames = new ArrayList<>();
 

@@ -58,10 +58,10 @@ final class PipelineStage implements AutoCloseable {
     private final KvReplicaStore shelf;
     private final PageCopies copies = new PageCopies();
     private final SnapshotCopies snapshotCopies = new SnapshotCopies();
-    private final @Nullable StageDrafting guessing;
-    private final PendingImageRows pictures = new PendingImageRows();
+    private final @Nullable StageDrafting drafting;
+    private final PendingImageRows images = new PendingImageRows();
     private final WireRows rows;
-    private final StageTranscripts witness;
+    private final StageTranscripts transcript;
     private final StageEmbedding embedding;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, StageSampling> samplings = new HashMap<>();
@@ -102,8 +102,8 @@ final class PipelineStage implements AutoCloseable {
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
-        this.guessing = StageDrafting.of(stage);
-        this.witness = new StageTranscripts(stage);
+        this.drafting = StageDrafting.of(stage);
+        this.transcript = new StageTranscripts(stage);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -115,8 +115,8 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Before its first micro-batch. @param cache null if the stage's experts are not paged */
-    PipelineStage paged(@Nullable ExpertCache cache, long patienceNanos) {
-        paging = cache == null ? null : new StagePaging(stage, cache, patienceNanos);
+    PipelineStage paged(@Nullable ExpertCache cache, long timeoutNanos) {
+        paging = cache == null ? null : new StagePaging(stage, cache, timeoutNanos);
         return this;
     }
 
@@ -128,8 +128,8 @@ final class PipelineStage implements AutoCloseable {
         return embedding;
     }
 
-    StageTranscripts witness() {
-        return witness;
+    StageTranscripts transcript() {
+        return transcript;
     }
 
     /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageTranscripts#begin} */
@@ -137,17 +137,17 @@ final class PipelineStage implements AutoCloseable {
         if (closed) {
             return;
         }
-        if (paging != null && !witness.isOn()) {
+        if (paging != null && !transcript.isOn()) {
             paging.cache().computeAllHere();
         }
-        witness.begin(inputBytes);
+        transcript.begin(inputBytes);
     }
 
     void stopTranscribing() {
-        if (paging != null && witness.isOn()) {
+        if (paging != null && transcript.isOn()) {
             paging.cache().allowElsewhere();
         }
-        witness.pause();
+        transcript.pause();
     }
 
     WireRows rows() {
@@ -172,7 +172,7 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(batch.head())) {
             return null;
         }
-        witness.comes(batch);
+        transcript.comes(batch);
         int[] ids = new int[batch.tokens().size()];
         for (int i = 0; i < ids.length; i++) {
             ids[i] = batch.tokens().get(i);
@@ -182,7 +182,7 @@ final class PipelineStage implements AutoCloseable {
 
     /** Keeps rows for the micro-batch of token ids that follows them. */
     void expect(Frame.PictureRows next) {
-        pictures.add(next);
+        images.add(next);
     }
 
     /** Runs a micro-batch of the stage before. */
@@ -190,7 +190,7 @@ final class PipelineStage implements AutoCloseable {
         if (!ledger.take(batch.head())) {
             return null;
         }
-        witness.comes(batch);
+        transcript.comes(batch);
         if (batch.hiddenSize() != stage.inputWidth()) {
             throw new IllegalStateException("layers " + stage.range() + " got rows of " + batch.hiddenSize()
                     + " values, theirs have " + stage.inputWidth());
@@ -221,8 +221,8 @@ final class PipelineStage implements AutoCloseable {
         }
         MemorySegment output;
         try {
-            var batch = pictures.attach(new Batch(slices(head), input), head, stage.pictureWidth());
-            witness.took(task, head, batch, sequences);
+            var batch = images.attach(new Batch(slices(head), input), head, stage.pictureWidth());
+            transcript.took(task, head, batch, sequences);
             if (!waiting.isEmpty() || stage.layersHere() < stage.range().count()) {
                 return begin(task, head, busyBefore, batch);
             }
@@ -234,12 +234,12 @@ final class PipelineStage implements AutoCloseable {
                     instanceof StagePaging.Setback setback) {
                 return failed(head, setback.sessions(), setback.code(), setback.why());
             }
-            witness.computed(head);
+            transcript.computed(head);
             if (isOneEarlyToken(head)) {
                 tokenNanos.accept(System.nanoTime() - computing);
             }
         } catch (RuntimeException failure) {
-            witness.forget(head);
+            transcript.forget(head);
             forgetWhatFailed(head);
             throw failure;
         }
@@ -250,10 +250,10 @@ final class PipelineStage implements AutoCloseable {
     }
 
     private void compute(BatchHead head, Batch batch, MemorySegment output) {
-        if (guessing == null) {
+        if (drafting == null) {
             stage.run(batch, output);
         } else {
-            guessing.run(stage, head, batch, output);
+            drafting.run(stage, head, batch, output);
         }
     }
 
@@ -266,7 +266,7 @@ final class PipelineStage implements AutoCloseable {
     private @Nullable Frame begin(Command.ExecuteTask task, BatchHead head, List<Integer> busyBefore, Batch batch) {
         if (waiting.size() >= MAX_WAITING) {
             List<Long> all = head.slices().stream().map(Slice::session).toList();
-            witness.forget(head);
+            transcript.forget(head);
             return failed(head, all, ErrorCode.BUSY, MAX_WAITING + " micro-batches wait for layers already");
         }
         int layers = waiting.isEmpty()
@@ -324,7 +324,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     private void forget(long session) {
-        witness.forget(session);
+        transcript.forget(session);
         ledger.forget(session);
         close(session);
     }
@@ -460,7 +460,7 @@ final class PipelineStage implements AutoCloseable {
         ByteBuffer values = rows.encode(type, output, head.tokenCount());
         logAs(type);
         int rowBytes = type.sizeBytes(width);
-        witness.gave(head, values, rowBytes);
+        transcript.gave(head, values, rowBytes);
         int at = 0;
         for (Slice slice : head.slices()) {
             log.write(
@@ -490,7 +490,7 @@ final class PipelineStage implements AutoCloseable {
     private Frame sampled(BatchHead head, MemorySegment output, List<Integer> busyBefore, long begun) {
         var tokens = new ArrayList<Frame.SampledToken>();
         var unknown = new ArrayList<Long>();
-        var guesses = new ArrayList<Frame.Guess>();
+        var drafts = new ArrayList<Frame.Guess>();
         int width = stage.outputWidth();
         if (logits.length != width) {
             logits = new float[width];
@@ -524,20 +524,20 @@ final class PipelineStage implements AutoCloseable {
                         token = sampling.sample(slice.session(), logits, position + i);
                     }
                     tokens.add(token);
-                    witness.chose(token, sampling, output, at + i * rowBytes, rowBytes);
+                    transcript.chose(token, sampling, output, at + i * rowBytes, rowBytes);
                     if (!slice.goesOnAfter(i, token.token())) {
                         break;
                     }
                 }
-                if (guessing != null) {
-                    guessing.guess(slice, tokens.getLast(), guesses);
+                if (drafting != null) {
+                    drafting.guess(slice, tokens.getLast(), drafts);
                 }
             }
             at += (scores ? slice.tokenCount() : 1 + drafted.size()) * rowBytes;
         }
         return unknown.isEmpty()
                 ? new Frame.TokensSampled(
-                        head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens, guesses)
+                        head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens, drafts)
                 : failed(head, unknown, ErrorCode.NOT_FOUND, "it was not told how to sample");
     }
 
@@ -585,18 +585,18 @@ final class PipelineStage implements AutoCloseable {
         if (samplings.size() >= MAX_SEQUENCES && !samplings.containsKey(open.session())) {
             throw new IllegalStateException("there are " + MAX_SEQUENCES + " sequences already");
         }
-        witness.resampled(open.session());
+        transcript.resampled(open.session());
         samplings.put(
                 open.session(), new StageSampling(open, open.sampling().needsVocabulary() ? tokenizer.get() : null));
-        if (guessing != null) {
-            guessing.open(open);
+        if (drafting != null) {
+            drafting.open(open);
         }
     }
 
     void learn(Frame.SequenceTokens tokens) {
         StageSampling sampling = samplings.get(tokens.session());
         if (sampling != null && ledger.isOf(tokens.epoch())) {
-            witness.resampled(tokens.session());
+            transcript.resampled(tokens.session());
             sampling.learn(tokens, stage.contextLength());
         }
     }
@@ -624,8 +624,8 @@ final class PipelineStage implements AutoCloseable {
         samplings.remove(session);
         copies.forget(session);
         snapshotCopies.forget(session);
-        if (guessing != null) {
-            guessing.close(session);
+        if (drafting != null) {
+            drafting.close(session);
         }
         log.drop(session);
     }

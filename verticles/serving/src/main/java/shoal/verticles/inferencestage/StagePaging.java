@@ -32,7 +32,7 @@ import shoal.codec.wire.Slice;
  */
 final class StagePaging {
     /** A disk brings an expert well within this time; a far or dying holder does not. */
-    static final long PATIENCE_NANOS = 100_000_000;
+    static final long TIMEOUT_NANOS = 100_000_000;
 
     /** Sequences whose usage and deferrals are remembered. */
     private static final int REMEMBERED = 512;
@@ -57,16 +57,16 @@ final class StagePaging {
     }
 
     private final ExpertCache cache;
-    private final long patienceNanos;
+    private final long timeoutNanos;
     private final boolean canGoBack;
     private final SequencedMap<Long, Place> places = new LinkedHashMap<>();
     private final SequencedMap<Long, Map<ExpertId, Integer>> usage = new LinkedHashMap<>();
     private final List<Deferral> deferrals = new ArrayList<>();
     private volatile boolean understood;
 
-    StagePaging(Stage stage, ExpertCache cache, long patienceNanos) {
+    StagePaging(Stage stage, ExpertCache cache, long timeoutNanos) {
         this.cache = cache;
-        this.patienceNanos = patienceNanos;
+        this.timeoutNanos = timeoutNanos;
         // A recurrent state would go back to its last snapshot, which costs the other sequences more than the wait.
         canGoBack =
                 !stage.layout().cache(stage.config().allLayers(), CacheType.F32).needsSnapshots();
@@ -119,7 +119,7 @@ final class StagePaging {
         return new LateExperts() {
             @Override
             public long patienceNanos() {
-                return patienceNanos;
+                return timeoutNanos;
             }
 
             @Override

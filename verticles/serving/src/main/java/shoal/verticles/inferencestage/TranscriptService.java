@@ -45,7 +45,7 @@ record TranscriptService(Peers endpoint, Profile profile, StageHost host, Comput
             case AuditMessage.AskRows question -> {
                 PipelineStage stage =
                         find(own, question.pipeline(), question.stage()).getValue();
-                yield compute.run(() -> new AuditMessage.Rows(stage.witness().rows(question)));
+                yield compute.run(() -> new AuditMessage.Rows(stage.transcript().rows(question)));
             }
             default -> throw new CommandException("that is no question for a stage");
         };
@@ -62,7 +62,7 @@ record TranscriptService(Peers endpoint, Profile profile, StageHost host, Comput
                 .map(Local.LoadedShard::piecesRoot)
                 .findFirst()
                 .orElseThrow(CommandException::notLoaded);
-        return stage.witness()
+        return stage.transcript()
                 .claim(
                         question,
                         task.term().model(),

@@ -27,7 +27,7 @@ import shoal.verticles.peer.Peers;
 /** Finds the node of this cluster that reads a model's prompts fastest. One event loop. */
 public final class PrefillSearch {
     private static final int MOST_NODES = 32;
-    private static final long PATIENCE_MILLIS = 15_000;
+    private static final long TIMEOUT_MILLIS = 15_000;
 
     /** How long others may still answer after the first offer. */
     private static final long LATE_MILLIS = 200;
@@ -57,7 +57,7 @@ public final class PrefillSearch {
     }
 
     private Future<PeerConnection> among(List<Contact> nodes, Hash256 model) {
-        long timer = peers.vertx().setTimer(PATIENCE_MILLIS, _ -> decide());
+        long timer = peers.vertx().setTimer(TIMEOUT_MILLIS, _ -> decide());
         Future.join(nodes.stream()
                         .map(node -> peers.connect(node).compose(peer -> ask(peer, model)))
                         .toList())
@@ -72,7 +72,7 @@ public final class PrefillSearch {
         return node.ask(
                         StreamKind.PREFILL,
                         new PrefillMessage.Ask(model, true).toFrame(),
-                        Duration.ofMillis(PATIENCE_MILLIS))
+                        Duration.ofMillis(TIMEOUT_MILLIS))
                 .map(PrefillMessage::of)
                 .onSuccess(answer -> {
                     if (answer instanceof PrefillMessage.Offer offer && offer.nanosPerToken() < bestNanos) {

@@ -37,7 +37,7 @@ public final class PrefillVerticle extends VerticleBase {
     private static final int MOST_PROBES = 4;
 
     /** For an asker that neither asks on nor takes what was sent. */
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** A speed is measured again when it is so old, since the machine's load changes. */
     private static final long MEASURED_MILLIS = 60_000;
@@ -100,7 +100,7 @@ public final class PrefillVerticle extends VerticleBase {
 
         void start() {
             streams++;
-            idleTimer = vertx.setTimer(PATIENCE.toMillis(), _ -> stream.reset());
+            idleTimer = vertx.setTimer(TIMEOUT.toMillis(), _ -> stream.reset());
             stream.onClose(() -> {
                 streams--;
                 closed = true;
@@ -197,7 +197,7 @@ public final class PrefillVerticle extends VerticleBase {
             worker.executeBlocking(() -> compute(read, model), false)
                     .onComplete(_ -> {
                         reading = false;
-                        idleTimer = vertx.setTimer(PATIENCE.toMillis(), _ -> stream.reset());
+                        idleTimer = vertx.setTimer(TIMEOUT.toMillis(), _ -> stream.reset());
                     })
                     .onFailure(this::refuse)
                     .onSuccess(tokens -> {
@@ -224,7 +224,7 @@ public final class PrefillVerticle extends VerticleBase {
         /** On the worker, which waits here while the link is behind. */
         private void send(PrefillMessage.Block block) {
             try {
-                if (!room.tryAcquire(PATIENCE.toSeconds(), TimeUnit.SECONDS) || closed) {
+                if (!room.tryAcquire(TIMEOUT.toSeconds(), TimeUnit.SECONDS) || closed) {
                     throw new CancellationException("the asker takes nothing more");
                 }
             } catch (InterruptedException ended) {

@@ -27,8 +27,8 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Answers {@link Frame.EncodePicture}. The projector is fetched for the first picture, and is mapped only while it runs. It has
- * threads of its own, so that other answers go on during the seconds or minutes that a picture takes.
+ * Answers {@link Frame.EncodePicture}. The projector is fetched for the first image, and is mapped only while it runs. It has
+ * threads of its own, so that other answers go on during the seconds or minutes that an image takes.
  */
 public final class ProjectorVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ProjectorVerticle.class);
@@ -59,8 +59,8 @@ public final class ProjectorVerticle extends VerticleBase {
                         stream.refuse(ErrorCode.NOT_ALLOWED, "only coordinators of this cluster may send pictures");
                     } else if (waiting >= MAX_WAITING) {
                         stream.refuse(ErrorCode.BUSY, MAX_WAITING + " pictures wait here already; ask again later");
-                    } else if (frame instanceof Frame.EncodePicture picture) {
-                        answer(stream, picture, worker);
+                    } else if (frame instanceof Frame.EncodePicture image) {
+                        answer(stream, image, worker);
                     } else {
                         stream.refuse(ErrorCode.UNSUPPORTED, "a node takes ENCODE_PICTURE here, not " + frame.type());
                     }
@@ -74,16 +74,16 @@ public final class ProjectorVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private void answer(FrameStream stream, Frame.EncodePicture picture, WorkerExecutor worker) {
+    private void answer(FrameStream stream, Frame.EncodePicture image, WorkerExecutor worker) {
         var gone = new AtomicBoolean();
         stream.onClose(() -> gone.set(true)).onEnd(() -> gone.set(true));
         waiting++;
-        bring(picture.projector())
-                .compose(file -> worker.executeBlocking(() -> encode(file, picture, () -> stopped || gone.get())))
+        bring(image.projector())
+                .compose(file -> worker.executeBlocking(() -> encode(file, image, () -> stopped || gone.get())))
                 .compose(vectors -> send(stream, vectors, 0))
                 .onComplete(_ -> waiting--)
                 .onFailure(failure -> {
-                    String message = picture.projector().name() + ": " + failure.getMessage();
+                    String message = image.projector().name() + ": " + failure.getMessage();
                     stream.refuse(
                             stopped ? ErrorCode.LOST : ErrorCode.INTERNAL,
                             message.substring(0, Math.min(MAX_MESSAGE, message.length())));
@@ -108,12 +108,12 @@ public final class ProjectorVerticle extends VerticleBase {
         });
     }
 
-    private float[] encode(Path path, Frame.EncodePicture picture, BooleanSupplier cancelled) throws IOException {
+    private float[] encode(Path path, Frame.EncodePicture image, BooleanSupplier cancelled) throws IOException {
         long begun = System.nanoTime();
         try (ModelFile file = ModelFile.open(path);
                 var projector = new Projector(file, profile.compute().threads())) {
-            float[] vectors = projector.encode(
-                    new Pixels(picture.width(), picture.height(), Frame.copy(picture.rgb())), cancelled);
+            float[] vectors =
+                    projector.encode(new Pixels(image.width(), image.height(), Frame.copy(image.rgb())), cancelled);
             LOG.info(
                     "a picture of {} tokens took {} ms",
                     vectors.length / projector.config().vectorWidth(),

@@ -25,7 +25,7 @@ import shoal.verticles.hub.LocalHub;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The pictures and what Pillow reads from them are made by {@code pictures/make.py}. */
+/** The images and what Pillow reads from them are made by {@code images/make.py}. */
 class ImageFileTest {
     private static byte[] file(String name) throws IOException {
         try (InputStream in = ImageFileTest.class.getResourceAsStream("/pictures/" + name)) {

@@ -42,9 +42,9 @@ import tools.jackson.databind.json.JsonMapper;
 class ImageReferencesTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    void picturesGiveTheReferenceAnswers(int index) throws IOException {
+    void imagesGiveTheReferenceAnswers(int index) throws IOException {
         JsonNode model = JsonMapper.shared()
-                .readTree(TinyModels.ofPictures("references.json"))
+                .readTree(TinyModels.ofImages("references.json"))
                 .get("models")
                 .get(index);
         KernelSettings settings = KernelSettings.defaults();
@@ -57,17 +57,17 @@ class ImageReferencesTest {
     void aDeviceGivesThemToo() throws IOException {
         assumeFalse(new OpenClProvider().devices().isEmpty(), "no OpenCL device here; pocl-opencl-icd is one");
         for (JsonNode model : JsonMapper.shared()
-                .readTree(TinyModels.ofPictures("references.json"))
+                .readTree(TinyModels.ofImages("references.json"))
                 .get("models")) {
             check(model, new KernelSettings("opencl", 1), true);
         }
     }
 
     private static Path file(JsonNode entry, String key) {
-        return TinyModels.ofPictures(entry.get(key).asString());
+        return TinyModels.ofImages(entry.get(key).asString());
     }
 
-    /** Both pictures go through one context, in chunks that are smaller than they are. */
+    /** Both images go through one context, in chunks that are smaller than they are. */
     private static void check(JsonNode model, KernelSettings settings, boolean cut) throws IOException {
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings);
                 ModelFile text = ModelFile.open(file(model, "text_model"));
@@ -77,9 +77,9 @@ class ImageReferencesTest {
             try (var generator = LocalGenerator.open(text, StageSettings.of(kernels), cut ? all.count() : 1, 16);
                     var context = generator.openContext()) {
                 for (JsonNode prompt : model.get("prompts")) {
-                    var picture = new ImageFile(Files.readAllBytes(file(prompt, "picture")));
-                    Picture seen = picture.seenBy(projector.config(), 0);
-                    Pixels resized = projector.config().resize(picture.decode(), seen.grid());
+                    var image = new ImageFile(Files.readAllBytes(file(prompt, "picture")));
+                    Picture seen = image.seenBy(projector.config(), 0);
+                    Pixels resized = projector.config().resize(image.decode(), seen.grid());
                     assertArrayEquals(
                             new ImageFile(Files.readAllBytes(file(prompt, "resized")))
                                     .decode()
@@ -95,7 +95,7 @@ class ImageReferencesTest {
                     context.show(new PictureFeed(
                             new PicturePrompt(input, tokens, List.of(span), List.of(seen)), _ -> vectors));
                     List<Integer> expected = ids(prompt.at("/exact/greedy"));
-                    var chances = new ArrayList<Float>();
+                    var logprobs = new ArrayList<Float>();
                     var request = GenerationRequest.of(
                             tokens.stream().mapToInt(Integer::intValue).toArray(),
                             expected.size(),
@@ -103,14 +103,14 @@ class ImageReferencesTest {
                     assertEquals(
                             expected,
                             generator
-                                    .generate(request, context, token -> chances.add(token.logprob()))
+                                    .generate(request, context, token -> logprobs.add(token.logprob()))
                                     .tokens());
                     JsonNode logits = prompt.at("/exact/logits");
                     double total = logits.valueStream()
                             .mapToDouble(logit -> Math.exp(logit.asDouble()))
                             .sum();
                     assertEquals(
-                            logits.get(expected.getFirst()).asDouble() - Math.log(total), chances.getFirst(), 1e-4);
+                            logits.get(expected.getFirst()).asDouble() - Math.log(total), logprobs.getFirst(), 1e-4);
                 }
             }
         }

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.vision.Pixels;
 import shoal.codec.base.MalformedException;
 
-/** Several hundred files of all formats, which {@code pictures/variety.py} writes together with what Pillow reads from them. */
+/** Several hundred files of all formats, which {@code images/variety.py} writes together with what Pillow reads from them. */
 @Tag("slow")
 @Timeout(600)
 final class ImageVarietyTest {
@@ -31,7 +31,7 @@ final class ImageVarietyTest {
     @TempDir
     private static Path folder;
 
-    private static List<Path> pictures;
+    private static List<Path> images;
 
     @BeforeAll
     static void generate() throws IOException, InterruptedException {
@@ -46,20 +46,20 @@ final class ImageVarietyTest {
         String said = new String(python.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertEquals(0, python.waitFor(), said);
         try (Stream<Path> files = Files.list(folder)) {
-            pictures = files.filter(file -> !file.toString().endsWith(".ppm"))
+            images = files.filter(file -> !file.toString().endsWith(".ppm"))
                     .sorted()
                     .toList();
         }
-        assertTrue(pictures.size() > 500, pictures::toString);
+        assertTrue(images.size() > 500, images::toString);
     }
 
     @Test
     void eachIsReadAsPillowReadsIt() throws IOException {
         var differences = new ArrayList<String>();
-        for (Path picture : pictures) {
-            byte[] ppm = Files.readAllBytes(Path.of(picture + ".ppm"));
+        for (Path image : images) {
+            byte[] ppm = Files.readAllBytes(Path.of(image + ".ppm"));
             try {
-                Pixels pixels = new ImageFile(Files.readAllBytes(picture)).decode();
+                Pixels pixels = new ImageFile(Files.readAllBytes(image)).decode();
                 String head = "P6\n" + pixels.width() + " " + pixels.height() + "\n255\n";
                 int most = !new String(ppm, StandardCharsets.ISO_8859_1).startsWith(head)
                         ? 255
@@ -68,10 +68,10 @@ final class ImageVarietyTest {
                                 .max()
                                 .orElseThrow();
                 if (most > 1) { // Decoders round in their own ways.
-                    differences.add(picture.getFileName() + " differs by " + most);
+                    differences.add(image.getFileName() + " differs by " + most);
                 }
             } catch (MalformedException refused) {
-                differences.add(picture.getFileName() + ": " + refused.getCause());
+                differences.add(image.getFileName() + ": " + refused.getCause());
             }
         }
         assertEquals(List.of(), differences);
@@ -81,8 +81,8 @@ final class ImageVarietyTest {
     void aDamagedOneIsReadOrRefused() throws IOException {
         var random = new SplittableRandom(1);
         int refused = 0;
-        for (Path picture : pictures) {
-            byte[] bytes = Files.readAllBytes(picture);
+        for (Path image : images) {
+            byte[] bytes = Files.readAllBytes(image);
             for (int change = 0; change < 3; change++) {
                 bytes[random.nextInt(change == 0 ? bytes.length : Math.min(200, bytes.length))] =
                         (byte) random.nextInt();

@@ -82,7 +82,7 @@ class SnapshotStagesTest {
     /** Every ninth guess is wrong. Mirostat's state must go back with the stages' memory, and two stages are lost in the middle. */
     @ParameterizedTest
     @ValueSource(strings = {"qwen35-nextn", "gemma4-e2b", "nemotron_h"})
-    void guessesThatRunAheadLeaveNoTrace(String name) throws IOException {
+    void draftsThatRunAheadLeaveNoTrace(String name) throws IOException {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
                 ModelFile file = ModelFile.open(TinyModels.file(name))) {

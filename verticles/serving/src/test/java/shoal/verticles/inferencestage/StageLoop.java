@@ -125,7 +125,7 @@ final class StageLoop implements AutoCloseable {
         for (PipelineStage stage : stages) {
             stage.join(epoch);
             if (transcribes) {
-                stage.witness().begin(1 << 26);
+                stage.transcript().begin(1 << 26);
             }
         }
         List<StageTraits.Room> rooms = layers.stream()
@@ -141,7 +141,7 @@ final class StageLoop implements AutoCloseable {
     void transcribe() {
         transcribes = true;
         for (PipelineStage stage : stages) {
-            stage.witness().begin(1 << 26);
+            stage.transcript().begin(1 << 26);
         }
     }
 
@@ -223,11 +223,11 @@ final class StageLoop implements AutoCloseable {
             case Effect.Proven _ -> {}
             case Effect.Guess wish -> {
                 int from = wish.tokens().size();
-                List<Integer> guesses = IntStream.range(from, from + wish.most())
+                List<Integer> drafts = IntStream.range(from, from + wish.most())
                         .map(Objects.requireNonNull(draftModel))
                         .boxed()
                         .toList();
-                inputs.addFirst(new Input.Guessed(wish.session(), wish.line(), from, guesses));
+                inputs.addFirst(new Input.Guessed(wish.session(), wish.line(), from, drafts));
             }
         }
     }

@@ -269,18 +269,18 @@ class StageNodeTest {
     @Test
     void aStageSignsNothingThatWasComputedAnewWhileItKeptNoTranscript() throws Exception {
         var claim = new AuditMessage.AskClaim(PIPELINE, 0, SESSION, 2);
-        askWitness(new AuditMessage.Transcribe(PIPELINE, false));
+        askTranscript(new AuditMessage.Transcribe(PIPELINE, false));
         compute(0, 2, 5);
-        askWitness(new AuditMessage.StopTranscribing(PIPELINE));
-        assertInstanceOf(AuditMessage.Claimed.class, askWitness(claim), "a cached prefix keeps its transcript");
+        askTranscript(new AuditMessage.StopTranscribing(PIPELINE));
+        assertInstanceOf(AuditMessage.Claimed.class, askTranscript(claim), "a cached prefix keeps its transcript");
         compute(0, 2, 6);
-        askWitness(new AuditMessage.Transcribe(PIPELINE, false));
-        assertThrows(CompletionException.class, () -> askWitness(claim));
+        askTranscript(new AuditMessage.Transcribe(PIPELINE, false));
+        assertThrows(CompletionException.class, () -> askTranscript(claim));
     }
 
-    private AuditMessage askWitness(AuditMessage question) {
+    private AuditMessage askTranscript(AuditMessage question) {
         return await(first.bus.ask(
-                Addresses.WITNESS,
+                Addresses.TRANSCRIPT,
                 new Local.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 

@@ -52,7 +52,7 @@ class StageTranscriptsTest {
 
     @ParameterizedTest
     @CsvSource({"stories, Q8_0_OUTLIERS", "qwen35-nextn, F32", "gemma4-e2b, F32"})
-    void claimsAreTrueThroughGuessesForksAndLosses(String name, ActivationType type) throws IOException {
+    void claimsAreTrueThroughDraftsForksAndLosses(String name, ActivationType type) throws IOException {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
                 ModelFile file = ModelFile.open(name.equals("stories") ? STORIES : TinyModels.file(name))) {
@@ -105,7 +105,7 @@ class StageTranscriptsTest {
     @ParameterizedTest
     @ValueSource(strings = {"nemotron_h", "deepseek4", "deepseek2", "lfm2moe", "gemma4-moe", "qwen4exp"})
     void soAreThoseOfOtherFamilies(String name) throws IOException {
-        claimsAreTrueThroughGuessesForksAndLosses(name, ActivationType.F32);
+        claimsAreTrueThroughDraftsForksAndLosses(name, ActivationType.F32);
     }
 
     /** Audits convict whoever names the same order and gets other bits. If this fails, change {@link SumOrder#NAME} with the hashes. */
@@ -167,7 +167,7 @@ class StageTranscriptsTest {
                             index == 0
                                     ? HashChain.rows(tokens.subList(first, first + count))
                                     : loop.stages[index]
-                                            .witness()
+                                            .transcript()
                                             .rows(new AuditMessage.AskRows(7, index, session, first, count)));
                 }
                 assertEquals(again.claim(), claim);
@@ -177,7 +177,7 @@ class StageTranscriptsTest {
 
     private static Claim claim(StageLoop loop, int stage, long session, int length) {
         return loop.stages[stage]
-                .witness()
+                .transcript()
                 .claim(
                         new AuditMessage.AskClaim(7, stage, session, length),
                         Hash256.ZERO,

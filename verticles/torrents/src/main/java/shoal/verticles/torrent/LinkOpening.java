@@ -40,7 +40,7 @@ final class LinkOpening {
     private static final Logger LOG = LoggerFactory.getLogger(LinkOpening.class);
     private static final long TICK_MILLIS = 100;
     /** How long to wait for a v2 tree once the pieces could be fetched by SHA-1. */
-    private static final long TREE_PATIENCE_NANOS = 2_000_000_000L;
+    private static final long TREE_TIMEOUT_NANOS = 2_000_000_000L;
 
     private final Vertx vertx;
     private final ShardStore store;
@@ -239,7 +239,7 @@ final class LinkOpening {
                     .onFailure(tree::tryFail);
         }
         if (info.v1Hash() != null) {
-            long until = MachineDriver.nowNanos() + TREE_PATIENCE_NANOS;
+            long until = MachineDriver.nowNanos() + TREE_TIMEOUT_NANOS;
             long timer = vertx.setPeriodic(TICK_MILLIS, id -> {
                 boolean hasSource = !swarm.connections.sessions().isEmpty()
                         || !swarm.link().webSeeds().isEmpty();

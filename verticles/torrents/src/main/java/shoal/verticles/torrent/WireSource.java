@@ -30,7 +30,7 @@ final class WireSource implements ForeignPeer {
      * A piece that is delivered whole is not copied again. Parts are delivered only after this time, so that a slow
      * peer does not seem stalled.
      */
-    private static final long PATIENCE_NANOS = 200_000_000L;
+    private static final long TIMEOUT_NANOS = 200_000_000L;
 
     final FileSpan span;
 
@@ -221,7 +221,7 @@ final class WireSource implements ForeignPeer {
     void deliver() {
         if (!touched.isEmpty()) {
             session.wire.used();
-            boolean parts = MachineDriver.nowNanos() - deliveredNanos > PATIENCE_NANOS;
+            boolean parts = MachineDriver.nowNanos() - deliveredNanos > TIMEOUT_NANOS;
             touched.removeIf(run -> run.deliver(parts));
         }
     }

@@ -31,8 +31,8 @@ public interface Answer {
 
     default void begin() {}
 
-    /** Comes before the steps of a token, if the client wants log probabilities. @param chances as for {@link #token} */
-    default void weighed(List<Local.Logprob> chances) {}
+    /** Comes before the steps of a token, if the client wants log probabilities. @param logprobs as for {@link #token} */
+    default void weighed(List<Local.Logprob> logprobs) {}
 
     default void opened(Choice choice, Block block) {}
 
@@ -40,8 +40,8 @@ public interface Answer {
 
     default void closed(Block block) {}
 
-    /** All of one token has been reported. @param chances as in {@link Local.GenerationNews.Piece} */
-    default void token(Choice choice, List<Local.Logprob> chances) {}
+    /** All of one token has been reported. @param logprobs as in {@link Local.GenerationNews.Piece} */
+    default void token(Choice choice, List<Local.Logprob> logprobs) {}
 
     /** Whether the generation may end now, since no more of its text will be shown. */
     default boolean hasEnough() {

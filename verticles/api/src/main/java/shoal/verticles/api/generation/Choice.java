@@ -16,7 +16,7 @@ public final class Choice {
     private final Local.GenerationAccepted accepted;
     private final List<Block> blocks = new ArrayList<>();
     private final List<Block> calls = new ArrayList<>();
-    private List<List<Local.Logprob>> promptChances = List.of();
+    private List<List<Local.Logprob>> promptLogprobs = List.of();
     private @Nullable Block open;
     private Local.GenerationNews.@Nullable Ended ended;
 
@@ -50,8 +50,8 @@ public final class Choice {
     }
 
     /** As in {@link Local.GenerationNews.PromptScored}. */
-    public List<List<Local.Logprob>> promptChances() {
-        return promptChances;
+    public List<List<Local.Logprob>> promptLogprobs() {
+        return promptLogprobs;
     }
 
     /** This is known from {@link Answer#ended} on. */
@@ -60,12 +60,12 @@ public final class Choice {
     }
 
     void scored(Local.GenerationNews.PromptScored scores) {
-        promptChances = scores.chances();
+        promptLogprobs = scores.logprobs();
     }
 
     void add(Local.GenerationNews.Piece piece, Answer answer) {
         piece.events().forEach(event -> add(event, answer));
-        answer.token(this, piece.chances());
+        answer.token(this, piece.logprobs());
     }
 
     void end(Local.GenerationNews.Ended end, Answer answer) {

@@ -103,9 +103,9 @@ public final class Contents {
     }
 
     private static List<JsonNode> block(JsonNode block, String path) {
-        JsonNode picture = ImageParts.read(block);
-        if (picture != null) {
-            return List.of(picture);
+        JsonNode image = ImageParts.read(block);
+        if (image != null) {
+            return List.of(image);
         }
         String label = LABELS.stream()
                 .map(block::at)
@@ -189,7 +189,7 @@ public final class Contents {
         return texts == null ? list : list.add(ImageParts.text(texts.toString()));
     }
 
-    /** For a place that takes only text. @throws ApiException for a picture or an unreadable part */
+    /** For a place that takes only text. @throws ApiException for an image or an unreadable part */
     public static String text(JsonNode content, String path) {
         List<JsonNode> parts = read(content, path);
         for (JsonNode part : parts) {

@@ -6,7 +6,7 @@ import shoal.verticles.api.http.Replies;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Rewrites each vendor's picture to the one part that the coordinator reads: {@code {"type": "image_url", "image_url": URL}}. */
+/** Rewrites each vendor's image to the one part that the coordinator reads: {@code {"type": "image_url", "image_url": URL}}. */
 public final class ImageParts {
     private static final List<String> TYPES = List.of("image_url", "input_image", "image", "computer_screenshot");
 
@@ -25,7 +25,7 @@ public final class ImageParts {
         return Replies.object().put("type", "text").put("text", text);
     }
 
-    /** Null for any other part, and for a picture that is only a vendor's file id. */
+    /** Null for any other part, and for an image that is only a vendor's file id. */
     static @Nullable ObjectNode read(JsonNode part) {
         return !TYPES.contains(part.path("type").asString(""))
                 ? null

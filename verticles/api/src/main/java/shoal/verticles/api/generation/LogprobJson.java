@@ -11,20 +11,20 @@ import tools.jackson.databind.node.ObjectNode;
 public final class LogprobJson {
     private LogprobJson() {}
 
-    /** @param chances the token's own, then those of the likeliest tokens */
-    public static ObjectNode entry(List<Local.Logprob> chances) {
-        ObjectNode token = one(chances.getFirst());
+    /** @param logprobs the token's own, then those of the likeliest tokens */
+    public static ObjectNode entry(List<Local.Logprob> logprobs) {
+        ObjectNode token = one(logprobs.getFirst());
         token.putArray("top_logprobs")
-                .addAll(chances.stream().skip(1).map(LogprobJson::one).toList());
+                .addAll(logprobs.stream().skip(1).map(LogprobJson::one).toList());
         return token;
     }
 
-    private static ObjectNode one(Local.Logprob chance) {
+    private static ObjectNode one(Local.Logprob logprob) {
         ObjectNode entry = Replies.object()
-                .put("token", new String(chance.bytes(), StandardCharsets.UTF_8))
-                .put("logprob", chance.logProbability());
+                .put("token", new String(logprob.bytes(), StandardCharsets.UTF_8))
+                .put("logprob", logprob.logProbability());
         ArrayNode bytes = entry.putArray("bytes");
-        for (byte value : chance.bytes()) {
+        for (byte value : logprob.bytes()) {
             bytes.add(value & 0xFF);
         }
         return entry;

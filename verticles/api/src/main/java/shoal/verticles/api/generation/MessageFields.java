@@ -98,7 +98,7 @@ public final class MessageFields {
     }
 
     /**
-     * Leaves only texts and pictures in a message. A client cannot take a part back out of its history or of a tool's result, so there a
+     * Leaves only texts and images in a message. A client cannot take a part back out of its history or of a tool's result, so there a
      * note tells the model of one that it cannot read.
      *
      * @throws ApiException for such a part anywhere else

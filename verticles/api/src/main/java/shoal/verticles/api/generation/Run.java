@@ -206,8 +206,8 @@ final class Run {
         switch (news) {
             case Local.GenerationNews.PromptScored scores -> choice.scored(scores);
             case Local.GenerationNews.Piece piece -> {
-                if (!piece.chances().isEmpty()) {
-                    current.weighed(piece.chances());
+                if (!piece.logprobs().isEmpty()) {
+                    current.weighed(piece.logprobs());
                 }
                 choice.add(piece, current);
                 if (current.hasEnough()) {

@@ -21,13 +21,13 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Parses and checks request bodies off the event loop. */
 public final class JsonBodies {
-    /** Of a body without its pictures. */
+    /** Of a body without its images. */
     public static final int MAX_BYTES = 8 << 20;
 
-    public static final int MAX_WITH_PICTURES = 32 << 20;
+    public static final int MAX_WITH_IMAGES = 32 << 20;
 
     /** The fields in which the vendors put base64. */
-    private static final Set<String> PICTURE_FIELDS = Set.of("url", "image_url", "data", "images");
+    private static final Set<String> IMAGE_FIELDS = Set.of("url", "image_url", "data", "images");
 
     private static final int MAX_DEPTH = 64;
 
@@ -37,7 +37,7 @@ public final class JsonBodies {
     private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
                     .streamReadConstraints(StreamReadConstraints.builder()
                             .maxNestingDepth(MAX_DEPTH)
-                            .maxStringLength(MAX_WITH_PICTURES)
+                            .maxStringLength(MAX_WITH_IMAGES)
                             .build())
                     .build())
             .build();
@@ -77,18 +77,18 @@ public final class JsonBodies {
         return ApiException.of(
                 413,
                 "request_too_large",
-                "the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_PICTURES
+                "the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_IMAGES
                         + " with its pictures");
     }
 
     /** Counts without building a tree, which takes many times the size of a body of small values. */
-    private static long pictureBytes(byte[] body) {
+    private static long imageBytes(byte[] body) {
         long bytes = 0;
         try (JsonParser parser = JSON.createParser(body)) {
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 TokenStreamContext place = parser.streamReadContext();
                 String field = (place.inArray() ? place.getParent() : place).currentName();
-                if (token == JsonToken.VALUE_STRING && field != null && PICTURE_FIELDS.contains(field)) {
+                if (token == JsonToken.VALUE_STRING && field != null && IMAGE_FIELDS.contains(field)) {
                     bytes += parser.getStringLength();
                 }
             }
@@ -99,7 +99,7 @@ public final class JsonBodies {
     }
 
     private static ObjectNode object(@Nullable Buffer body) {
-        if (body != null && body.length() > MAX_BYTES && body.length() - pictureBytes(body.getBytes()) > MAX_BYTES) {
+        if (body != null && body.length() > MAX_BYTES && body.length() - imageBytes(body.getBytes()) > MAX_BYTES) {
             throw tooLarge();
         }
         try {

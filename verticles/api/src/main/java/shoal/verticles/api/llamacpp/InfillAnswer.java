@@ -20,17 +20,17 @@ final class InfillAnswer implements Answer {
     /**
      * @param promptOnly whether no text is wanted
      * @param indent a later line that begins with fewer blanks than this ends the answer
-     * @param patience once this has passed since the first token, the next line end is the last; none unless positive
+     * @param timeout once this has passed since the first token, the next line end is the last; none unless positive
      * @param fields the paths of the fields that the whole answer is cut down to; empty for all
      */
-    record Options(boolean promptOnly, int indent, Duration patience, List<String> fields) {}
+    record Options(boolean promptOnly, int indent, Duration timeout, List<String> fields) {}
 
-    private static final String CHANCES = "completion_probabilities";
+    private static final String LOGPROBS = "completion_probabilities";
 
     private final Answer.Source source;
     private final Options options;
     private final StringBuilder content = new StringBuilder();
-    private final ArrayNode chances = Replies.object().arrayNode();
+    private final ArrayNode logprobs = Replies.object().arrayNode();
     private int sent;
     private int tokens;
     private long firstTokenNanos;
@@ -61,9 +61,9 @@ final class InfillAnswer implements Answer {
     }
 
     private boolean isLate() {
-        return options.patience.isPositive()
+        return options.timeout.isPositive()
                 && tokens > 0
-                && System.nanoTime() - firstTokenNanos > options.patience.toNanos();
+                && System.nanoTime() - firstTokenNanos > options.timeout.toNanos();
     }
 
     @Override
@@ -78,8 +78,8 @@ final class InfillAnswer implements Answer {
         if (!weighed.isEmpty()) {
             ObjectNode entry =
                     LogprobJson.entry(weighed).put("id", weighed.getFirst().token());
-            chances.add(entry);
-            event.putArray(CHANCES).add(entry);
+            logprobs.add(entry);
+            event.putArray(LOGPROBS).add(entry);
         }
         source.send(event);
     }
@@ -113,7 +113,7 @@ final class InfillAnswer implements Answer {
         time(timings, "predicted", ended.tokens(), ended.totalMicros() - ended.firstTokenMicros());
         source.send(end);
         ObjectNode whole = end.deepCopy().put("content", content.toString());
-        return chosen(chances.isEmpty() ? whole : whole.set(CHANCES, chances));
+        return chosen(logprobs.isEmpty() ? whole : whole.set(LOGPROBS, logprobs));
     }
 
     private static void time(ObjectNode timings, String part, int count, long micros) {

@@ -19,8 +19,8 @@ final class OllamaAnswer implements Answer {
     private final boolean chat;
     private final StringBuilder content = new StringBuilder();
     private final List<ObjectNode> calls = new ArrayList<>();
-    private final List<ObjectNode> chances = new ArrayList<>();
-    private int sentChances;
+    private final List<ObjectNode> logprobs = new ArrayList<>();
+    private int sentLogprobs;
 
     OllamaAnswer(Answer.Source source, boolean chat) {
         this.source = source;
@@ -29,18 +29,18 @@ final class OllamaAnswer implements Answer {
 
     @Override
     public void weighed(List<Local.Logprob> token) {
-        chances.add(LogprobJson.entry(token));
+        logprobs.add(LogprobJson.entry(token));
     }
 
     /** A line has the log probabilities of all tokens since the last one, for not each token shows something. */
     private void send(ObjectNode line) {
-        source.send(withChances(line, sentChances));
-        sentChances = chances.size();
+        source.send(withLogprobs(line, sentLogprobs));
+        sentLogprobs = logprobs.size();
     }
 
-    private ObjectNode withChances(ObjectNode line, int from) {
-        if (from < chances.size()) {
-            line.putArray("logprobs").addAll(chances.subList(from, chances.size()));
+    private ObjectNode withLogprobs(ObjectNode line, int from) {
+        if (from < logprobs.size()) {
+            line.putArray("logprobs").addAll(logprobs.subList(from, logprobs.size()));
         }
         return line;
     }
@@ -89,7 +89,7 @@ final class OllamaAnswer implements Answer {
                 .put("eval_count", ended.tokens())
                 .put("eval_duration", (ended.totalMicros() - ended.firstTokenMicros()) * 1000);
         send(line(source.model(), chat, "", "", List.of()).setAll(end));
-        return withChances(line(source.model(), chat, content.toString(), choice.text(Block.Kind.THOUGHT), calls), 0)
+        return withLogprobs(line(source.model(), chat, content.toString(), choice.text(Block.Kind.THOUGHT), calls), 0)
                 .setAll(end);
     }
 

@@ -112,7 +112,7 @@ final class OllamaRequest {
         return translation(GenerationRequest.chat(chat.json(), warnings), false);
     }
 
-    /** Ollama puts a message's pictures before its text. */
+    /** Ollama puts a message's images before its text. */
     private static JsonNode withImages(JsonNode message, JsonNode content) {
         ArrayNode parts = JsonMapper.shared().createArrayNode();
         for (JsonNode image : list(message, "images")) {

@@ -85,9 +85,9 @@ final class ChatAnswer extends CompletionAnswer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.Logprob> chances) {
+    public void token(Choice choice, List<Local.Logprob> logprobs) {
         if (options.logProbabilities()) {
-            ObjectNode token = LogprobJson.entry(chances);
+            ObjectNode token = LogprobJson.entry(logprobs);
             logProbabilities(choice).add(token);
             ObjectNode fields = takeDelta();
             fields.putObject("logprobs").putArray("content").add(token);

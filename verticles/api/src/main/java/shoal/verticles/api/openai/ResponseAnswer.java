@@ -19,7 +19,7 @@ final class ResponseAnswer implements Answer {
     private final ArrayNode output = JsonMapper.shared().createArrayNode();
 
     /** Of the open block's tokens, and of those that have shown nothing yet. */
-    private final ArrayNode chances = output.arrayNode();
+    private final ArrayNode logprobs = output.arrayNode();
 
     private ArrayNode unsent = output.arrayNode();
     private int sequence;
@@ -64,7 +64,7 @@ final class ResponseAnswer implements Answer {
     public void grew(Choice choice, Block block, String text) {
         ArrayNode own = unsent;
         unsent = output.arrayNode();
-        chances.addAll(own);
+        logprobs.addAll(own);
         switch (block.kind()) {
             case TEXT ->
                 source.send(event("output_text.delta", block).put("delta", text).set("logprobs", own));
@@ -85,7 +85,7 @@ final class ResponseAnswer implements Answer {
             case TEXT -> {
                 source.send(event("output_text.done", block)
                         .put("text", block.text())
-                        .set("logprobs", chances.deepCopy()));
+                        .set("logprobs", logprobs.deepCopy()));
                 source.send(event("content_part.done", block).set("part", part(block)));
             }
             case THOUGHT -> {
@@ -104,7 +104,7 @@ final class ResponseAnswer implements Answer {
                 }
             }
         }
-        chances.removeAll();
+        logprobs.removeAll();
         output.add(item);
         source.send(event("output_item.done").put("output_index", block.index()).set("item", item));
     }
@@ -132,7 +132,7 @@ final class ResponseAnswer implements Answer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.Logprob> chances) {
+    public void token(Choice choice, List<Local.Logprob> logprobs) {
         if (!choice.blocks().isEmpty() && choice.blocks().getLast().kind() == Block.Kind.THOUGHT) {
             reasoningTokens++;
         }
@@ -203,6 +203,6 @@ final class ResponseAnswer implements Answer {
                 ? part.put("type", "summary_text")
                 : part.put("type", "output_text")
                         .set("annotations", part.arrayNode())
-                        .set("logprobs", chances.deepCopy());
+                        .set("logprobs", logprobs.deepCopy());
     }
 }

@@ -140,10 +140,10 @@ final class ResponseRequest {
     private JsonNode recall(String id, String code) {
         String json = store.get(id, code);
         recalledChars += json.length();
-        if (recalledChars > JsonBodies.MAX_WITH_PICTURES) {
+        if (recalledChars > JsonBodies.MAX_WITH_IMAGES) {
             throw ApiException.wrong(
                     "input",
-                    "input refers to more than " + JsonBodies.MAX_WITH_PICTURES
+                    "input refers to more than " + JsonBodies.MAX_WITH_IMAGES
                             + " characters; shorten the conversation");
         }
         return JsonMapper.shared().readTree(json);

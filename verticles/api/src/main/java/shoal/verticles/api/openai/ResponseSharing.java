@@ -53,7 +53,7 @@ record ResponseSharing(ResponseStore store, ModelRouter models) {
             return;
         }
         String id = missing.next();
-        models.askOthers(PATH + id, JsonBodies.MAX_WITH_PICTURES)
+        models.askOthers(PATH + id, JsonBodies.MAX_WITH_IMAGES)
                 .onFailure(done::fail)
                 .onSuccess(pages -> {
                     JsonNode page = pages.stream()

@@ -26,9 +26,9 @@ final class TextAnswer extends CompletionAnswer {
 
     /**
      * @param offset in code points of the choice's text
-     * @param chances empty for a prompt's first token, which nothing predicts
+     * @param logprobs empty for a prompt's first token, which nothing predicts
      */
-    private record Token(byte[] bytes, int offset, List<Local.Logprob> chances) {}
+    private record Token(byte[] bytes, int offset, List<Local.Logprob> logprobs) {}
 
     private static final class Progress {
         final StringBuilder text = new StringBuilder();
@@ -54,10 +54,10 @@ final class TextAnswer extends CompletionAnswer {
     }
 
     @Override
-    public void token(Choice choice, List<Local.Logprob> chances) {
+    public void token(Choice choice, List<Local.Logprob> logprobs) {
         Progress state = progress(choice);
         if (options.logProbabilities() && !echo.only()) {
-            add(state, chances.getFirst().bytes(), chances);
+            add(state, logprobs.getFirst().bytes(), logprobs);
         }
         if (options.logProbabilities() || state.sentChars < state.text.length()) {
             sendRest(choice, false);
@@ -105,14 +105,14 @@ final class TextAnswer extends CompletionAnswer {
                 add(
                         state,
                         prompt.vocabulary().apply(prompt.ids().get(i)),
-                        i == 0 ? List.of() : choice.promptChances().get(i - 1));
+                        i == 0 ? List.of() : choice.promptLogprobs().get(i - 1));
             }
         }
         return state;
     }
 
-    private static void add(Progress state, byte[] bytes, List<Local.Logprob> chances) {
-        state.tokens.add(new Token(bytes, Math.max(0, state.offset), chances));
+    private static void add(Progress state, byte[] bytes, List<Local.Logprob> logprobs) {
+        state.tokens.add(new Token(bytes, Math.max(0, state.offset), logprobs));
         state.offset += codePoints(bytes);
     }
 
@@ -139,14 +139,14 @@ final class TextAnswer extends CompletionAnswer {
         for (Token token : tokens) {
             texts.add(new String(token.bytes(), StandardCharsets.UTF_8));
             offsets.add(token.offset());
-            if (token.chances().isEmpty()) {
+            if (token.logprobs().isEmpty()) {
                 values.addNull();
                 tops.addNull();
             } else {
-                values.add(token.chances().getFirst().logProbability());
+                values.add(token.logprobs().getFirst().logProbability());
                 ObjectNode top = tops.addObject();
                 // Parts of characters all read as U+FFFD; the likeliest of them stays.
-                token.chances().stream()
+                token.logprobs().stream()
                         .skip(1)
                         .forEach(other -> top.putIfAbsent(
                                 new String(other.bytes(), StandardCharsets.UTF_8),

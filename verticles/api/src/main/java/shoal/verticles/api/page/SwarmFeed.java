@@ -82,7 +82,7 @@ public final class SwarmFeed {
         }
     }
 
-    private void look(SwarmEvents picture) {
+    private void look(SwarmEvents image) {
         viewers.removeIf(HttpServerResponse::closed);
         looking = !viewers.isEmpty();
         if (!looking) {
@@ -98,18 +98,18 @@ public final class SwarmFeed {
                     }
                     return state;
                 }))
-                .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> event(picture, state, work)))
+                .compose(state -> bus.ask(Addresses.WORK, new Local.AskWork()).map(work -> event(image, state, work)))
                 .onSuccess(event -> viewers.stream()
                         // Each event tells the whole state, so a slow viewer can skip some.
                         .filter(viewer -> !viewer.closed() && !viewer.writeQueueFull())
                         .forEach(viewer -> viewer.write(event)))
                 .onFailure(failure -> LOG.debug("the feed skips a look: {}", failure.getMessage()))
-                .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(picture)));
+                .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(image)));
     }
 
-    private String event(SwarmEvents picture, Local.SwarmState state, Local.Work work) {
+    private String event(SwarmEvents image, Local.SwarmState state, Local.Work work) {
         long now = System.nanoTime();
-        ObjectNode json = picture.next(new SwarmEvents.Look(
+        ObjectNode json = image.next(new SwarmEvents.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
         json.putArray("models")
                 .addAll(models.lastKnown(state).stream().map(ModelCard::toJson).toList());

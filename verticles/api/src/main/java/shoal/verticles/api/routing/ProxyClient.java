@@ -61,9 +61,9 @@ public final class ProxyClient {
     /** A coordinator that did not answer is left alone for this long. */
     private static final long REST_NANOS = Duration.ofSeconds(3).toNanos();
 
-    private static final Duration LOOKUP_PATIENCE = Duration.ofMillis(500);
+    private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(500);
     /** A coordinator that has just died or fallen asleep is not awaited for longer, if others have answered for all models. */
-    private static final Duration STRAGGLER_PATIENCE = Duration.ofMillis(300);
+    private static final Duration STRAGGLER_TIMEOUT = Duration.ofMillis(300);
 
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
     private static final Duration TAKE_OVER = Duration.ofSeconds(20);
@@ -212,7 +212,7 @@ public final class ProxyClient {
         List<Future<Frame.OnDuty>> asked =
                 coordinators().stream().map(this::duty).toList();
         return Future.join(asked)
-                .timeout(STRAGGLER_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .timeout(STRAGGLER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .transform(_ -> {
                     Set<Duty> told = asked.stream()
                             .filter(reply -> reply.succeeded()
@@ -290,7 +290,7 @@ public final class ProxyClient {
             }
             Promise<Void> enough = Promise.promise();
             Future.join(asking).onComplete(_ -> enough.tryComplete());
-            long timer = vertx.setPeriodic(STRAGGLER_PATIENCE.toMillis(), _ -> {
+            long timer = vertx.setPeriodic(STRAGGLER_TIMEOUT.toMillis(), _ -> {
                 Set<String> served = models(
                         answered(asking).stream().filter(each -> each.card().accepting()));
                 if (!served.isEmpty() && served.containsAll(models(known.stream())) && !known.isEmpty()) {
@@ -329,7 +329,7 @@ public final class ProxyClient {
         return connected()
                 .compose(near -> (listed.isEmpty() && near.isEmpty()
                                 ? lookup
-                                : lookup.timeout(LOOKUP_PATIENCE.toMillis(), TimeUnit.MILLISECONDS))
+                                : lookup.timeout(LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
                         .transform(_ -> {
                             var all = new LinkedHashMap<NodeId, Contact>();
                             Stream.concat(listed.stream(), near.stream())

@@ -104,12 +104,12 @@ final class ProxyMessages {
             case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
             case Local.GenerationNews.PromptScored(var scores) -> {
                 begin(Kind.SCORES);
-                putList(scores, this::putChances);
+                putList(scores, this::putLogprobs);
             }
             case Local.GenerationNews.Piece piece -> {
                 begin(Kind.PIECE);
                 putList(piece.events(), this::put);
-                putChances(piece.chances());
+                putLogprobs(piece.logprobs());
                 piece.token().write(out);
                 piece.provenance().write(out);
             }
@@ -137,7 +137,7 @@ final class ProxyMessages {
         putFlag(job.endTokens().ignoresOwn());
         putTokens(List.copyOf(job.endTokens().further()));
         putOptional(job.truncation(), cut -> out.putVarint(cut.maxTokens()).putByte(cut.keepsStart() ? 1 : 0));
-        putFlag(job.chances());
+        putFlag(job.logprobs());
         putFlag(job.scorePrompt());
         Local.Client client = job.client();
         out.putText(client.answer()).putText(client.user());
@@ -198,9 +198,9 @@ final class ProxyMessages {
         putOptional(end.receipt(), out::putText);
     }
 
-    private void putChances(List<Local.Logprob> chances) {
+    private void putLogprobs(List<Local.Logprob> logprobs) {
         putList(
-                chances,
+                logprobs,
                 each -> FrameEncoder.putFloat(
                         out.putVarint(each.token()).putSizedBytes(each.bytes()), each.logProbability()));
     }
@@ -253,10 +253,10 @@ final class ProxyMessages {
                 case TOO_LONG -> new Local.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new Local.BadRequest(text());
                 case WAITING -> new Local.Waiting(text(), false);
-                case SCORES -> new Local.GenerationNews.PromptScored(list(this::chances));
+                case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
                 case PIECE ->
                     new Local.GenerationNews.Piece(
-                            list(this::event), chances(), ChosenToken.read(in), Provenance.read(in));
+                            list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in));
                 case ENDED -> ended();
                 case BROKEN -> new Local.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
                 case EMBEDDED -> new Local.Embedded(list(this::vector), number());
@@ -336,7 +336,7 @@ final class ProxyMessages {
                     optional(this::text));
         }
 
-        private List<Local.Logprob> chances() {
+        private List<Local.Logprob> logprobs() {
             return list(() -> new Local.Logprob(number(), bytes(), FrameDecoder.readFloat(in, "log probability")));
         }
 

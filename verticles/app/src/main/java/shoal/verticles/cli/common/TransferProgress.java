@@ -37,7 +37,7 @@ public final class TransferProgress {
     /** Redraws the last report; it is null after the last one. */
     private @Nullable Runnable again;
 
-    private boolean beats;
+    private boolean heartbeats;
     private boolean drawn;
     private boolean ended;
 
@@ -87,9 +87,9 @@ public final class TransferProgress {
         }
         boolean unfinished = size < 0 || done < size;
         again = unfinished ? () -> tell(file, done, size, bytes) : null;
-        if (again != null && !beats) {
-            beats = true;
-            Thread.ofPlatform().daemon().name("progress").start(this::beat);
+        if (again != null && !heartbeats) {
+            heartbeats = true;
+            Thread.ofPlatform().daemon().name("progress").start(this::heartbeat);
         }
         boolean early = toldNanos != Long.MIN_VALUE && now - toldNanos < (json ? JSON_NANOS : BAR_NANOS);
         if (early && unfinished) {
@@ -117,12 +117,12 @@ public final class TransferProgress {
     }
 
     /** Redraws periodically, so that a stalled transfer looks stalled. */
-    private synchronized void beat() {
+    private synchronized void heartbeat() {
         try {
             while (true) {
                 TimeUnit.NANOSECONDS.timedWait(this, JSON_NANOS);
                 if (again == null) {
-                    beats = false;
+                    heartbeats = false;
                     return;
                 }
                 again.run();

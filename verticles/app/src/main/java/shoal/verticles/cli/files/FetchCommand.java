@@ -84,7 +84,7 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private static final int STALL_SECONDS = 120;
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     /** A peer that has not answered is reported only after this time. */
     static final long QUIET_MILLIS = 5_000;
 
@@ -540,7 +540,7 @@ public final class FetchCommand implements Callable<Integer> {
             try {
                 Frame answer = Blocking.await(peer.endpoint
                         .connect(origin)
-                        .compose(connection -> connection.ask(StreamKind.PIECES, new Frame.ListFiles(), PATIENCE)));
+                        .compose(connection -> connection.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
                 if (answer instanceof Frame.FileList(List<Frame.FileEntry> files)) {
                     files.forEach(file -> names.add(file.name()));
                     files.stream().filter(file -> file.name().equals(what)).forEach(file -> found.add(file.infoHash()));

@@ -39,7 +39,7 @@ import shoal.verticles.web.WebResponse;
  */
 final class WebDownload {
     /** A server that sends nothing for this long is given up. */
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final Pattern HUB_VIEW = Pattern.compile("/(blob|raw)/");
 
@@ -88,7 +88,7 @@ final class WebDownload {
         var target = new PartTarget(part);
         long received;
         try {
-            received = new ResumableDownload(client, address, PATIENCE, bytesPerSecond, target)
+            received = new ResumableDownload(client, address, TIMEOUT, bytesPerSecond, target)
                     .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, this::note));
         } catch (PermanentFailureException | FileSystemException explained) {
             throw explained;

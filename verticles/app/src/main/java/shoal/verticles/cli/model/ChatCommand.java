@@ -165,13 +165,13 @@ public final class ChatCommand implements Callable<Integer> {
             } catch (RuntimeException failure) {
                 throw LocalModel.inFile(template == null ? model.label() : template, failure);
             }
-            var pictures = new ChatImages(
+            var images = new ChatImages(
                     () -> projectorOptions.find(named.model(), model.path()),
                     PictureInput.of(local.header()),
                     computeOptions.threads(),
                     pictureTokens);
             if (projectorOptions.isNamed()) {
-                pictures.projector();
+                images.projector();
             }
             boolean handled = Signals.on("INT", () -> interrupted.set(true));
             display.cancelWhen(interrupted::get);
@@ -183,7 +183,7 @@ public final class ChatCommand implements Callable<Integer> {
             int contextLength = Math.min(local.generator().contextLength(), computeOptions.mostPositions(local));
             Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);
             var conversation = new Conversation(
-                    local.generator(), context, contextLength, format, sampling, drafter, pictures, display);
+                    local.generator(), context, contextLength, format, sampling, drafter, images, display);
             try (ChatInput in = ChatInput.open(COMMANDS)) {
                 display.showIn(in);
                 converse(conversation, in);
@@ -213,7 +213,7 @@ public final class ChatCommand implements Callable<Integer> {
                 continue;
             }
             if (!word.startsWith("/")) {
-                conversation.ask(conversation.pictures.attachTo(message));
+                conversation.ask(conversation.images.attachTo(message));
                 continue;
             }
             switch (word) {
@@ -222,7 +222,7 @@ public final class ChatCommand implements Callable<Integer> {
                 }
                 case "/help" -> System.err.println(HELP);
                 case "/image" ->
-                    conversation.addPicture(
+                    conversation.addImage(
                             message.strip().substring(word.length()).replaceAll("(?U)^\\s+|\\s+$", ""));
                 case "/reset" -> conversation.reset();
                 case "/undo" -> conversation.undo();
@@ -278,7 +278,7 @@ public final class ChatCommand implements Callable<Integer> {
         private final Sampling sampling;
         private final @Nullable Drafter drafter;
         private final List<Map<String, Object>> messages = new ArrayList<>();
-        private final ChatImages pictures;
+        private final ChatImages images;
         private final ArrivalDisplay display;
         private long seed;
 
@@ -292,10 +292,10 @@ public final class ChatCommand implements Callable<Integer> {
                 ChatFormat format,
                 Sampling sampling,
                 @Nullable Drafter drafter,
-                ChatImages pictures,
+                ChatImages images,
                 ArrivalDisplay display) {
             this.display = display;
-            this.pictures = pictures;
+            this.images = images;
             this.generator = generator;
             this.context = context;
             this.contextLength = contextLength;
@@ -305,17 +305,17 @@ public final class ChatCommand implements Callable<Integer> {
             this.seed = sampling.seed();
         }
 
-        void addPicture(String file) {
+        void addImage(String file) {
             interrupted.set(false);
             try {
-                pictures.add(file, contextLength, interrupted::get);
+                images.add(file, contextLength, interrupted::get);
             } catch (IOException | MalformedException | CancellationException failure) {
                 System.err.println("shoal: " + ErrorLine.of(failure));
             }
         }
 
         void reset() {
-            pictures.clear();
+            images.clear();
             messages.clear();
             if (system != null) {
                 messages.add(ChatPrompt.message("system", system));
@@ -323,7 +323,7 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         void undo() {
-            if (pictures.dropPending()) {
+            if (images.dropPending()) {
                 return;
             }
             if (!messages.isEmpty() && role(messages.getLast()).equals("assistant")) {
@@ -352,7 +352,7 @@ public final class ChatCommand implements Callable<Integer> {
 
         void show() {
             messages.forEach(message ->
-                    System.err.println(role(message) + ": " + pictures.shown(String.valueOf(message.get("content")))));
+                    System.err.println(role(message) + ": " + images.shown(String.valueOf(message.get("content")))));
         }
 
         private static String role(Map<String, Object> message) {
@@ -365,7 +365,7 @@ public final class ChatCommand implements Callable<Integer> {
             }
             messages.add(ChatPrompt.message("user", question));
             try {
-                PicturePrompt prompt = pictures.prompt(format, preset.complete(messages), generator.tokenizer());
+                PicturePrompt prompt = images.prompt(format, preset.complete(messages), generator.tokenizer());
                 List<Integer> ids = prompt.tokens();
                 int room = contextLength - ids.size();
                 if (room < 1) {
@@ -373,7 +373,7 @@ public final class ChatCommand implements Callable<Integer> {
                             + " tokens, but the context length is " + contextLength
                             + "; /reset forgets it, /undo the last question");
                 }
-                context.show(pictures.feed(prompt));
+                context.show(images.feed(prompt));
                 answer(ids, room);
             } catch (TemplateException | IllegalArgumentException | IllegalStateException failure) {
                 messages.removeLast(); // The question is dropped, so that the user can rephrase it.

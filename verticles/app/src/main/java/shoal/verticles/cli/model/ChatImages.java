@@ -28,7 +28,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.Home;
 import shoal.verticles.image.ImageFile;
 
-/** The pictures of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
+/** The images of a conversation in the terminal. The projector is looked for, and perhaps downloaded, at the first one. */
 final class ChatImages {
     interface Finder {
         @Nullable Path projector() throws IOException;
@@ -39,7 +39,7 @@ final class ChatImages {
     private final int threads;
     private final int maxTokens;
     private final PictureMarks marks = new PictureMarks();
-    private final List<Picture> pictures = new ArrayList<>();
+    private final List<Picture> images = new ArrayList<>();
     private final List<String> names = new ArrayList<>();
     private final Map<Picture, float[]> vectors = new HashMap<>();
     private @Nullable Path projectorFile;
@@ -72,7 +72,7 @@ final class ChatImages {
         return projectorFile;
     }
 
-    /** Encodes a picture for the next message. @param room the context length */
+    /** Encodes an image for the next message. @param room the context length */
     void add(String typed, int room, BooleanSupplier cancelled) throws IOException {
         Path path = path(typed);
         Path found = projector();
@@ -84,18 +84,17 @@ final class ChatImages {
                 var projector = new Projector(weights, threads)) {
             ImageFile.requireBytes(Files.size(path));
             var file = new ImageFile(Files.readAllBytes(path));
-            Picture picture = file.seenBy(projector.config(), maxTokens);
-            if (picture.grid().tokens() >= room) {
-                throw new MalformedException("it takes " + picture.grid().tokens()
-                        + " tokens, but the context length is " + room + "; pass a lower --picture-tokens");
+            Picture image = file.seenBy(projector.config(), maxTokens);
+            if (image.grid().tokens() >= room) {
+                throw new MalformedException("it takes " + image.grid().tokens() + " tokens, but the context length is "
+                        + room + "; pass a lower --picture-tokens");
             }
             System.err.println("(reading " + name + ": " + file.width() + " × " + file.height() + " pixels, "
-                    + picture.grid().tokens() + " tokens; it goes with your next message)");
+                    + image.grid().tokens() + " tokens; it goes with your next message)");
             vectors.computeIfAbsent(
-                    picture,
-                    _ -> projector.encode(projector.config().resize(file.decode(), picture.grid()), cancelled));
-            pending += marks.of(pictures.size());
-            pictures.add(picture);
+                    image, _ -> projector.encode(projector.config().resize(file.decode(), image.grid()), cancelled));
+            pending += marks.of(images.size());
+            images.add(image);
             names.add(name);
         } catch (MalformedException refused) {
             throw LocalModel.inFile(path, refused);
@@ -118,31 +117,31 @@ final class ChatImages {
                 + "; write /image FILE, and your question in the next line");
     }
 
-    /** Puts the pictures that were added since the last message before this one. */
+    /** Puts the images that were added since the last message before this one. */
     String attachTo(String message) {
         String whole = pending + message;
         pending = "";
         return whole;
     }
 
-    /** Returns whether any picture waited for a message. */
+    /** Returns whether any image waited for a message. */
     boolean dropPending() {
         return !attachTo("").isEmpty();
     }
 
     PicturePrompt prompt(ChatFormat format, List<?> messages, Tokenizer tokenizer) {
         return PicturePrompt.of(
-                format.prompt(messages, null, ToolChoice.AUTO, Map.of(), marks), pictures, input, tokenizer);
+                format.prompt(messages, null, ToolChoice.AUTO, Map.of(), marks), images, input, tokenizer);
     }
 
-    /** Null for a prompt without pictures. */
+    /** Null for a prompt without images. */
     @Nullable PictureFeed feed(PicturePrompt prompt) {
         return prompt.spans().isEmpty()
                 ? null
-                : new PictureFeed(prompt, picture -> Objects.requireNonNull(vectors.get(picture)));
+                : new PictureFeed(prompt, image -> Objects.requireNonNull(vectors.get(image)));
     }
 
-    /** A message with the names of its pictures in place of their marks. */
+    /** A message with the names of its images in place of their marks. */
     String shown(String message) {
         String shown = message;
         for (int i = 0; i < names.size(); i++) {
@@ -153,7 +152,7 @@ final class ChatImages {
 
     void clear() {
         pending = "";
-        pictures.clear();
+        images.clear();
         names.clear();
         vectors.clear();
     }

@@ -41,7 +41,7 @@ import shoal.verticles.store.FileWriter;
 /** Imports a prefix file from another machine, after checking it against the model. */
 @Command(name = "add", description = "Check a published prefix, and keep it.", mixinStandardHelpOptions = true)
 final class PrefixAddCommand implements Callable<Integer> {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     @Parameters(index = "0", paramLabel = "MODEL", description = Models.HELP)
     @SuppressWarnings("NullAway.Init")
@@ -115,7 +115,7 @@ final class PrefixAddCommand implements Callable<Integer> {
     private String linkAt(Endpoint peer) throws IOException {
         try (var asker = new PeerAsker(null)) {
             Frame answer = Blocking.await(asker.connect(peer)
-                    .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), PATIENCE)));
+                    .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
             return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
                     .stream()
                             .filter(file -> file.name().equals(digits(prefix) + PrefixStore.MADE))

@@ -39,7 +39,7 @@ class TerminalQrTest {
         }
     }
 
-    /** Paints the text as a terminal with this background would, and reads the picture. */
+    /** Paints the text as a terminal with this background would, and reads the image. */
     private static String scan(String text, int background) throws ReaderException {
         int side = 60 * CELL + 2 * MARGIN;
         int[] pixels = new int[side * side];
@@ -60,7 +60,7 @@ class TerminalQrTest {
             }
             top += 2 * CELL;
         }
-        var picture = new BinaryBitmap(new HybridBinarizer(new RGBLuminanceSource(side, side, pixels)));
-        return new QRCodeReader().decode(picture).getText();
+        var image = new BinaryBitmap(new HybridBinarizer(new RGBLuminanceSource(side, side, pixels)));
+        return new QRCodeReader().decode(image).getText();
     }
 }

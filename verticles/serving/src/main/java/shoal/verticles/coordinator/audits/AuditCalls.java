@@ -38,8 +38,8 @@ record AuditCalls(Peers endpoint) {
     }
 
     <T extends AuditMessage> Future<T> ask(PeerConnection peer, AuditMessage question, Class<T> answer) {
-        Duration patience = question instanceof AuditMessage.Recompute ? RECOMPUTING : ANSWER;
-        return peer.ask(StreamKind.AUDIT, AuditCodec.write(question), patience)
+        Duration timeout = question instanceof AuditMessage.Recompute ? RECOMPUTING : ANSWER;
+        return peer.ask(StreamKind.AUDIT, AuditCodec.write(question), timeout)
                 .map(frame -> {
                     AuditMessage reply = AuditCodec.read(frame);
                     if (!answer.isInstance(reply)) {

@@ -185,7 +185,7 @@ final class PipelineCheck {
 
     /**
      * An auditor got another result than a stage, so this coordinator recomputes the claims of both. In a model that sees, rows can say
-     * that they belong to one picture, and their result then depends on how they were batched. An earlier stage could frame a later
+     * that they belong to one image, and their result then depends on how they were batched. An earlier stage could frame a later
      * one with such rows, so there the earlier stages are judged first.
      */
     private Future<CheckOutcome> settle(List<@Nullable SignedClaim> claims, int stage, SignedClaim auditors) {

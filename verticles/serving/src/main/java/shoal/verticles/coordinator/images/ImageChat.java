@@ -21,9 +21,9 @@ import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.image.ImageAddresses;
 import shoal.verticles.image.ImageFile;
 
-/** A conversation whose {@code image_url} parts are replaced by marks, and the files of these pictures, not decoded yet. Blocking. */
+/** A conversation whose {@code image_url} parts are replaced by marks, and the files of these images, not decoded yet. Blocking. */
 public final class ImageChat {
-    private static final int MAX_PICTURES = 256;
+    private static final int MAX_IMAGES = 256;
     private static final String PART = "image_url";
 
     private final Model model;
@@ -32,15 +32,15 @@ public final class ImageChat {
     private final int maxTokens;
     private final ImageAddresses addresses;
     private final PictureMarks marks = new PictureMarks();
-    private final List<Picture> pictures = new ArrayList<>();
+    private final List<Picture> images = new ArrayList<>();
     private final Map<Picture, ImageFile> files = new HashMap<>();
     private final List<Local.Warning> warnings = new ArrayList<>();
     private final Local.Prompt.Chat marked;
     private final PicturePrompt prompt;
 
     /**
-     * @param damaged the pictures whose headers were good and whose pixels were not, each with the reason; shared by all threads
-     * @throws CommandException for a picture that cannot be taken
+     * @param damaged the images whose headers were good and whose pixels were not, each with the reason; shared by all threads
+     * @throws CommandException for an image that cannot be taken
      */
     ImageChat(
             Local.Prompt.Chat chat,
@@ -52,7 +52,7 @@ public final class ImageChat {
         this.model = model;
         this.projector = projector;
         maxTokens = profile.coordinator().pictureTokens();
-        addresses = new ImageAddresses(profile.api().allowedPictureOrigins());
+        addresses = new ImageAddresses(profile.api().allowedImageOrigins());
         int newest = chat.newest();
         marked = chat.with(IntStream.range(0, chat.messages().size())
                 .mapToObj(at -> marked(chat.messages().get(at), at < newest))
@@ -60,12 +60,12 @@ public final class ImageChat {
         prompt = prompt(marked);
     }
 
-    public static boolean hasPictures(Local.Prompt prompt) {
+    public static boolean hasImages(Local.Prompt prompt) {
         return prompt instanceof Local.Prompt.Chat chat
-                && chat.messages().stream().anyMatch(ImageChat::hasPicture);
+                && chat.messages().stream().anyMatch(ImageChat::hasImage);
     }
 
-    private static boolean hasPicture(Object message) {
+    private static boolean hasImage(Object message) {
         return message instanceof Map<?, ?> fields
                 && fields.get("content") instanceof List<?> parts
                 && parts.stream().anyMatch(part -> part instanceof Map<?, ?> each && PART.equals(each.get("type")));
@@ -77,32 +77,32 @@ public final class ImageChat {
 
     /** @param part of {@link #marked()} */
     public PicturePrompt prompt(Local.Prompt.Chat part) {
-        return PicturePrompt.of(model.encode(part, marks), pictures, model.pictures(), model.tokenizer());
+        return PicturePrompt.of(model.encode(part, marks), images, model.images(), model.tokenizer());
     }
 
     public Local.Prompt.Chat marked() {
         return marked;
     }
 
-    /** One for each picture that a note stands for. */
+    /** One for each image that a note stands for. */
     public List<Local.Warning> warnings() {
         return warnings;
     }
 
-    /** Decodes and resizes one of the prompt's pictures. */
-    Pixels pixels(Picture picture) {
+    /** Decodes and resizes one of the prompt's images. */
+    Pixels pixels(Picture image) {
         try {
             return Objects.requireNonNull(projector)
-                    .resize(Objects.requireNonNull(files.get(picture)).decode(), picture.grid());
+                    .resize(Objects.requireNonNull(files.get(image)).decode(), image.grid());
         } catch (MalformedException damage) {
-            damaged.put(picture, String.valueOf(damage.getMessage()));
-            throw refusal(pictures.indexOf(picture), damage);
+            damaged.put(image, String.valueOf(damage.getMessage()));
+            throw refusal(images.indexOf(image), damage);
         }
     }
 
-    /** Texts are joined by a line break, and nothing stands around a picture, as in the models' own templates. */
+    /** Texts are joined by a line break, and nothing stands around an image, as in the models' own templates. */
     private Object marked(Object message, boolean isOld) {
-        if (!hasPicture(message)) {
+        if (!hasImage(message)) {
             return message;
         }
         var fields = new LinkedHashMap<Object, @Nullable Object>((Map<?, ?>) message);
@@ -122,34 +122,34 @@ public final class ImageChat {
         return fields;
     }
 
-    /** A client cannot take a picture back out of its history or of a tool's result, so the model is told why it is missing. */
+    /** A client cannot take an image back out of its history or of a tool's result, so the model is told why it is missing. */
     private String mark(String url, boolean mayBeNoted) {
         try {
             if (projector == null) {
                 throw new MalformedException(
                         mayBeNoted
                                 ? "this model reads only text"
-                                : model.pictures()
+                                : model.images()
                                         .whyBlind(
                                                 "put that file beside the model or into the seed directory, or name it with --mmproj"));
             }
-            if (pictures.size() == MAX_PICTURES) {
-                throw new MalformedException("a request may have " + MAX_PICTURES + " pictures; leave older ones out");
+            if (images.size() == MAX_IMAGES) {
+                throw new MalformedException("a request may have " + MAX_IMAGES + " pictures; leave older ones out");
             }
             var file = new ImageFile(addresses.read(url));
-            Picture picture = file.seenBy(projector, maxTokens);
-            if (damaged.get(picture) instanceof String damage) {
+            Picture image = file.seenBy(projector, maxTokens);
+            if (damaged.get(image) instanceof String damage) {
                 throw new MalformedException(damage);
             }
-            pictures.add(picture);
-            files.put(picture, file);
-            return marks.of(pictures.size() - 1);
+            images.add(image);
+            files.put(image, file);
+            return marks.of(images.size() - 1);
         } catch (MalformedException refused) {
             if (mayBeNoted) {
                 warnings.add(Local.Warning.unreadable("a note stands for a picture: " + refused.getMessage()));
                 return "[A picture is left out: " + refused.getMessage() + ".]";
             }
-            throw refusal(pictures.size(), refused);
+            throw refusal(images.size(), refused);
         }
     }
 

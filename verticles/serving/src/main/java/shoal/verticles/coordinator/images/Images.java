@@ -26,7 +26,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
 import shoal.verticles.peer.Peers;
 
-/** Brings the pictures of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
+/** Brings the images of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
 public final class Images {
     private static final int READERS = 4;
     private static final int MAX_DAMAGED = 1024;
@@ -41,7 +41,7 @@ public final class Images {
             new VectorCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
     private final WorkerExecutor readers;
 
-    /** Damage shows only when a picture is decoded. Its client will send it again as history, where a note must stand for it. */
+    /** Damage shows only when an image is decoded. Its client will send it again as history, where a note must stand for it. */
     private final Map<Picture, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<Picture, String> eldest) {
@@ -52,11 +52,11 @@ public final class Images {
     /** It has one thread, because a decoded photo can take half a gigabyte. */
     private final WorkerExecutor decoder;
 
-    /** The node encodes one picture at a time. */
+    /** The node encodes one image at a time. */
     private Future<?> lastEncoding = Future.succeededFuture();
 
     /**
-     * The pictures of one request.
+     * The images of one request.
      *
      * @param decoded fails if a file is damaged
      * @param release is to run once, when the request is over
@@ -74,14 +74,14 @@ public final class Images {
         this.profile = profile;
         this.finder = finder;
         this.pipeline = pipeline;
-        profile.api().allowedPictureOrigins(); // A wrong entry is refused at the start.
+        profile.api().allowedImageOrigins(); // A wrong entry is refused at the start.
         readers = vertx.createSharedWorkerExecutor("picture-reader", READERS);
         decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
     }
 
     /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
     public Future<ImageChat> read(Model model, Local.Prompt chat) {
-        return (model.pictures().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
+        return (model.images().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
             ProjectorFinder.Found projector = finder.found();
             return readers.executeBlocking(
                     () -> new ImageChat(
@@ -94,7 +94,7 @@ public final class Images {
         });
     }
 
-    /** Starts on the pictures whose vectors are not here; null if there is no room for them now. */
+    /** Starts on the images whose vectors are not here; null if there is no room for them now. */
     public @Nullable Held hold(ImageChat chat) {
         ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
         ProjectorConfig config = projector.config();
@@ -107,30 +107,30 @@ public final class Images {
         }
         var decoded = new ArrayList<Future<Void>>();
         var vectors = new HashMap<Picture, Future<float[]>>();
-        entries.forEach((picture, entry) -> {
+        entries.forEach((image, entry) -> {
             if (entry.decoded == null) {
-                entry.decoded = decoder.executeBlocking(() -> chat.pixels(picture), false)
-                        .onSuccess(pixels -> encode(projector, picture, pixels, entry))
+                entry.decoded = decoder.executeBlocking(() -> chat.pixels(image), false)
+                        .onSuccess(pixels -> encode(projector, image, pixels, entry))
                         .onFailure(entry.vectors::fail)
                         .mapEmpty();
             }
             decoded.add(entry.decoded);
-            vectors.put(picture, entry.vectors.future());
+            vectors.put(image, entry.vectors.future());
         });
         return new Held(
                 Future.all(decoded),
                 Future.all(List.copyOf(vectors.values()))
                         .map(_ -> new PictureFeed(
                                 prompt,
-                                picture -> Objects.requireNonNull(vectors.get(picture))
+                                image -> Objects.requireNonNull(vectors.get(image))
                                         .result())),
                 () -> entries.values().forEach(VectorCache.Entry::release));
     }
 
-    private void encode(ProjectorFinder.Found projector, Picture picture, Pixels pixels, VectorCache.Entry entry) {
+    private void encode(ProjectorFinder.Found projector, Picture image, Pixels pixels, VectorCache.Entry entry) {
         var frame = new Frame.EncodePicture(
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
-        int values = picture.grid().tokens() * projector.config().vectorWidth();
+        int values = image.grid().tokens() * projector.config().vectorWidth();
         lastEncoding = lastEncoding
                 .transform(_ -> new RemoteEncoding(endpoint, this::firstNode, frame, values).run(vertx, entry::isHeld))
                 .onComplete(entry.vectors);

@@ -142,7 +142,7 @@ public final class ProjectorFinder {
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     try (ModelFile start = ModelFile.openSparse(fetched.path(), Presence.ALL)) {
                         ProjectorConfig config = ProjectorConfig.of(start.header());
-                        model.pictures().require(config);
+                        model.images().require(config);
                         return new Found(file, config);
                     } catch (MalformedException refused) {
                         throw new CommandException(file.name() + ": " + refused.getMessage());

@@ -18,7 +18,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 
-/** One picture at the node with the first layers. If that node is lost, the one that takes its place starts again. One event loop. */
+/** One image at the node with the first layers. If that node is lost, the one that takes its place starts again. One event loop. */
 final class RemoteEncoding {
     private static final long CHECK_MILLIS = 250;
 
@@ -27,7 +27,7 @@ final class RemoteEncoding {
 
     private final Peers endpoint;
     private final Supplier<@Nullable Contact> firstNode;
-    private final Frame.EncodePicture picture;
+    private final Frame.EncodePicture image;
     private final FloatBuffer vectors;
     private final Promise<float[]> done = Promise.promise();
     private @Nullable Future<FrameStream> attempt;
@@ -35,10 +35,10 @@ final class RemoteEncoding {
     private int idleChecks;
 
     /** @param firstNode null while no pipeline stands */
-    RemoteEncoding(Peers endpoint, Supplier<@Nullable Contact> firstNode, Frame.EncodePicture picture, int values) {
+    RemoteEncoding(Peers endpoint, Supplier<@Nullable Contact> firstNode, Frame.EncodePicture image, int values) {
         this.endpoint = endpoint;
         this.firstNode = firstNode;
-        this.picture = picture;
+        this.image = image;
         vectors = FloatBuffer.allocate(values);
     }
 
@@ -79,7 +79,7 @@ final class RemoteEncoding {
                                 heard(frame);
                             }
                         })
-                        .send(picture))
+                        .send(image))
                 .onFailure(_ -> lost.run());
     }
 

@@ -12,8 +12,8 @@ import shoal.bridge.vision.Picture;
 import shoal.codec.command.CommandException;
 
 /**
- * The vectors of pictures, within a budget of memory. Those of running requests stay, since a stage that takes over needs them again.
- * Others stay while there is room, since clients send a picture again in every turn. One event loop.
+ * The vectors of images, within a budget of memory. Those of running requests stay, since a stage that takes over needs them again.
+ * Others stay while there is room, since clients send an image again in every turn. One event loop.
  */
 final class VectorCache {
     private final long budgetBytes;
@@ -23,7 +23,7 @@ final class VectorCache {
         private final long bytes;
         private int holders;
 
-        /** Completes when the picture is decoded; null before decoding has begun. */
+        /** Completes when the image is decoded; null before decoding has begun. */
         @Nullable Future<Void> decoded;
 
         final Promise<float[]> vectors = Promise.promise();
@@ -46,16 +46,16 @@ final class VectorCache {
     }
 
     /**
-     * Holds an entry for each picture, which the caller releases.
+     * Holds an entry for each image, which the caller releases.
      *
      * @return null if running requests leave no room
      * @throws CommandException if they could never fit
      */
-    @Nullable Map<Picture, Entry> hold(Collection<Picture> pictures, long bytesPerToken) {
+    @Nullable Map<Picture, Entry> hold(Collection<Picture> images, long bytesPerToken) {
         entries.values().removeIf(entry -> entry.vectors.future().failed());
         var wanted = new LinkedHashMap<Picture, Entry>();
-        pictures.forEach(picture -> wanted.put(
-                picture, entries.getOrDefault(picture, new Entry(picture.grid().tokens() * bytesPerToken))));
+        images.forEach(image -> wanted.put(
+                image, entries.getOrDefault(image, new Entry(image.grid().tokens() * bytesPerToken))));
         long own = bytes(wanted.values().stream());
         if (own > budgetBytes) {
             throw new CommandException("the pictures need " + (own >> 20) + " MiB at the coordinator, which has "

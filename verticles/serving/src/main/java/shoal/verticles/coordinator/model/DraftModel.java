@@ -84,11 +84,11 @@ public final class DraftModel implements AutoCloseable {
             return;
         }
         thread.execute(() -> {
-            List<Integer> guesses = List.of();
+            List<Integer> drafts = List.of();
             try {
                 var history = new TokenHistory(
                         wish.tokens().stream().mapToInt(Integer::intValue).toArray());
-                guesses = Arrays.stream(drafterOf(wish).guessOn(history, wish.sure(), wish.most()))
+                drafts = Arrays.stream(drafterOf(wish).guessOn(history, wish.sure(), wish.most()))
                         .boxed()
                         .toList();
             } catch (RuntimeException failure) {
@@ -98,7 +98,7 @@ public final class DraftModel implements AutoCloseable {
                 warned = true;
             }
             answer.accept(new Scheduler.Input.Guessed(
-                    wish.session(), wish.line(), wish.tokens().size(), guesses));
+                    wish.session(), wish.line(), wish.tokens().size(), drafts));
         });
     }
 

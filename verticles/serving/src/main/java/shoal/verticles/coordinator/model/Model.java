@@ -65,7 +65,7 @@ public record Model(
         @Nullable FillInTheMiddle gaps,
         @Nullable Embedder embedder,
         SamplingValues recommended,
-        PictureInput pictures,
+        PictureInput images,
         String kind,
         long metadataBytes,
         @Nullable Whole whole) {
@@ -171,7 +171,7 @@ public record Model(
                 gaps,
                 embedder,
                 recommended,
-                pictures,
+                images,
                 kind,
                 metadataBytes,
                 file);
@@ -324,7 +324,7 @@ public record Model(
         return ids;
     }
 
-    /** @param marks those that stand for pictures in the messages */
+    /** @param marks those that stand for images in the messages */
     public List<Integer> encode(Local.Prompt.Chat prompt, @Nullable PictureMarks marks) {
         if (chat == null) {
             throw new CommandException(

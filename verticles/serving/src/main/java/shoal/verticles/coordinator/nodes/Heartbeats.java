@@ -34,7 +34,7 @@ public final class Heartbeats {
     private static final Logger LOG = LoggerFactory.getLogger(Heartbeats.class);
     private static final int WIRE_TIMEOUT_MILLIS = 1000;
     /** At one beat a second, a lost machine is asked for so long. */
-    private static final int MAX_BEATS_TO_THE_LOST = 600;
+    private static final int MAX_HEARTBEATS_TO_THE_LOST = 600;
 
     private final Vertx vertx;
     private final Peers endpoint;
@@ -152,7 +152,7 @@ public final class Heartbeats {
         private boolean stopped;
         private boolean lost;
         private int unreachablePort;
-        private int beatsWhileLost;
+        private int heartbeatsWhileLost;
 
         Watched(Contact contact) {
             this.contact = contact;
@@ -171,7 +171,7 @@ public final class Heartbeats {
 
         private void carryOut(Liveness.Effect effect) {
             switch (effect) {
-                case Liveness.Effect.Beat(int number) -> beat(number);
+                case Liveness.Effect.Beat(int number) -> heartbeat(number);
                 case Liveness.Effect.Lost(String why) -> {
                     lost = true;
                     reopen();
@@ -179,14 +179,14 @@ public final class Heartbeats {
                 }
                 case Liveness.Effect.Back() -> {
                     lost = false;
-                    beatsWhileLost = 0;
+                    heartbeatsWhileLost = 0;
                     listener.back(contact.id());
                 }
             }
         }
 
-        private void beat(int number) {
-            if (lost && ++beatsWhileLost > MAX_BEATS_TO_THE_LOST) {
+        private void heartbeat(int number) {
+            if (lost && ++heartbeatsWhileLost > MAX_HEARTBEATS_TO_THE_LOST) {
                 forget(contact.id());
                 return;
             }
@@ -199,9 +199,9 @@ public final class Heartbeats {
         }
 
         private void send(FrameStream to, int number) {
-            var beat = new Frame.Beat(epoch.get(), number);
+            var heartbeat = new Frame.Beat(epoch.get(), number);
             Frame.AskLease ask = to.peer().has(Feature.TAKEOVER) ? listener.askLease(!lost) : null;
-            to.send(ask == null ? List.of(beat) : List.of(ask, beat));
+            to.send(ask == null ? List.of(heartbeat) : List.of(ask, heartbeat));
         }
 
         public void ended() {

@@ -95,7 +95,7 @@ public final class EngineDriver {
             case EngineEffect.CloseStage wish -> stages.close(wish);
             case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish) ->
                 Objects.requireNonNull(draft)
-                        .guess(wish, guesses -> driver.feed(new EngineInput.Drafted(engine, guesses)));
+                        .guess(wish, drafts -> driver.feed(new EngineInput.Drafted(engine, drafts)));
             case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
             case EngineEffect.RestorePrefix wish -> prefixes.restore(wish).onSuccess(driver::feed);
             case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix) -> prefixes.keep(prefix);

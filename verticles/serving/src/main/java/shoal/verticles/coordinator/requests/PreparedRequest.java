@@ -184,7 +184,7 @@ record PreparedRequest(
                                 maxTokens,
                                 journalled,
                                 job.stop(),
-                                job.chances()),
+                                job.logprobs()),
                 List.of());
     }
 

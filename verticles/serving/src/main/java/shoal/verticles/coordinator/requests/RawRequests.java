@@ -68,13 +68,13 @@ public record RawRequests(
     }
 
     private ResponseStream respond(
-            List<String> stop, boolean chances, AnswerClock clock, Consumer<Local.GenerationNews> client) {
+            List<String> stop, boolean logprobs, AnswerClock clock, Consumer<Local.GenerationNews> client) {
         return new ResponseStream(
                 driver,
                 audits,
                 ReplyDecoder.verbatim(driver.knownModel().tokenizer(), stop),
                 Set.of(),
-                chances,
+                logprobs,
                 clock,
                 client);
     }
@@ -216,7 +216,7 @@ public record RawRequests(
                         context = now;
                         stream.send(now);
                     }
-                    List<ByteBuffer> bytes = piece.chances().stream()
+                    List<ByteBuffer> bytes = piece.logprobs().stream()
                             .limit(token.top().isEmpty() ? 0 : Long.MAX_VALUE)
                             .map(each -> ByteBuffer.wrap(
                                     each.bytes(),

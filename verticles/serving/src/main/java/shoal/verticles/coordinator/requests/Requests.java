@@ -112,7 +112,7 @@ public final class Requests {
     private Future<Local.Tokenized> tokenize(Local.Tokenize wish) {
         Model model = driver.serving();
         Local.Prompt prompt = withPreset(wish.prompt(), preset);
-        return ImageChat.hasPictures(prompt)
+        return ImageChat.hasImages(prompt)
                 ? pictures.read(model, prompt)
                         .map(chat -> model.tokenized(chat.prompt().tokens()))
                 : vertx.executeBlocking(
@@ -121,7 +121,7 @@ public final class Requests {
 
     private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock) {
         Model model = driver.serving();
-        return ImageChat.hasPictures(job.prompt())
+        return ImageChat.hasImages(job.prompt())
                 ? pictures.read(model, job.prompt()).compose(chat -> admit(job, warnings, clock, chat))
                 : admit(job, warnings, clock, null);
     }
@@ -170,7 +170,7 @@ public final class Requests {
                 audits,
                 prepared.decoder(),
                 job.endTokens().further(),
-                job.chances(),
+                job.logprobs(),
                 clock,
                 news -> bus.tell(Addresses.generation(job.id()), news));
         Progress progress = prepared.progress(job);

@@ -33,7 +33,7 @@ final class ResponseStream implements Consumer<RequestEvent> {
     private final Audits audits;
     private final ReplyDecoder decoder;
     private final Set<Integer> endTokens;
-    private final boolean chances;
+    private final boolean logprobs;
     private final AnswerClock clock;
     private final Consumer<Local.GenerationNews> client;
     private final Promise<Pipeline> accepted = Promise.promise();
@@ -44,21 +44,21 @@ final class ResponseStream implements Consumer<RequestEvent> {
 
     /**
      * @param endTokens ids that end the answer and are not part of it
-     * @param chances whether log probabilities are told
+     * @param logprobs whether log probabilities are told
      */
     ResponseStream(
             CoordinatorDriver driver,
             Audits audits,
             ReplyDecoder decoder,
             Set<Integer> endTokens,
-            boolean chances,
+            boolean logprobs,
             AnswerClock clock,
             Consumer<Local.GenerationNews> client) {
         this.driver = driver;
         this.audits = audits;
         this.decoder = decoder;
         this.endTokens = endTokens;
-        this.chances = chances;
+        this.logprobs = logprobs;
         this.clock = clock;
         this.client = client;
     }
@@ -91,7 +91,7 @@ final class ResponseStream implements Consumer<RequestEvent> {
         tokens++;
         client.accept(new Local.GenerationNews.Piece(
                 decoder.next(token.id()),
-                chances ? chances(token.id(), token.logProbability(), token.top()) : List.of(),
+                logprobs ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
                 token,
                 provenance));
         hasEnough = decoder.stopText() != null;
@@ -111,7 +111,7 @@ final class ResponseStream implements Consumer<RequestEvent> {
                 cachedTokens = read.cached();
                 if (!read.scores().isEmpty()) {
                     client.accept(new Local.GenerationNews.PromptScored(read.scores().stream()
-                            .map(score -> chances(score.token(), score.logProbability(), score.top()))
+                            .map(score -> logprobs(score.token(), score.logProbability(), score.top()))
                             .toList()));
                 }
             }
@@ -145,7 +145,7 @@ final class ResponseStream implements Consumer<RequestEvent> {
     }
 
     /** The token itself, then the likeliest ones. */
-    private List<Local.Logprob> chances(int token, float logProbability, List<TokenLogprob> top) {
+    private List<Local.Logprob> logprobs(int token, float logProbability, List<TokenLogprob> top) {
         Tokenizer tokenizer = driver.knownModel().tokenizer();
         return Stream.concat(Stream.of(new TokenLogprob(token, logProbability)), top.stream())
                 .map(each -> new Local.Logprob(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))

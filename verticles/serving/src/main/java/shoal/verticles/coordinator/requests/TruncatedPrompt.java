@@ -24,7 +24,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
             Local.StartGeneration request,
             Local.Truncation wanted,
             List<Integer> tokens,
-            @Nullable ImageChat pictures,
+            @Nullable ImageChat images,
             Model model,
             int context) {
         int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
@@ -38,7 +38,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
                         Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
                                 + ": what is farthest from the gap is left out"));
             case Local.Prompt.Chat chat ->
-                chat(chat, pictures, tokens.size(), limit, wanted.maxTokens() < context, model);
+                chat(chat, images, tokens.size(), limit, wanted.maxTokens() < context, model);
         };
     }
 
@@ -56,11 +56,11 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
     }
 
     private static TruncatedPrompt chat(
-            Local.Prompt.Chat chat, @Nullable ImageChat pictures, int tokens, int limit, boolean isNamed, Model model) {
+            Local.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, Model model) {
         var turns = new Turns(chat.messages());
-        IntUnaryOperator size = cut -> pictures == null
+        IntUnaryOperator size = cut -> images == null
                 ? model.encode(turns.from(cut, chat), null).size()
-                : pictures.prompt(turns.from(cut, pictures.marked())).tokens().size();
+                : images.prompt(turns.from(cut, images.marked())).tokens().size();
         int cut = turns.firstCut(each -> size.applyAsInt(each) <= limit);
         if (isNamed && size.applyAsInt(cut) > limit) {
             throw new CommandException("truncate_prompt_tokens is " + limit

@@ -112,7 +112,7 @@ final class HeartbeatsTest {
 
     /** A node may be found in the DHT before all of it is up. */
     @Test
-    void oneThatTakesNoBeatsYetIsAskedAgain() {
+    void oneThatTakesNoHeartbeatsYetIsAskedAgain() {
         watch(node.contact(), Epoch.FIRST);
         assertTrue(next(News.Lost.class).why().startsWith("it has been silent for "));
         guard();
