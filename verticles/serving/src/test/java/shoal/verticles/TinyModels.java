@@ -26,12 +26,12 @@ public final class TinyModels {
         return file;
     }
 
-    /** A file of testdata/images; the test is skipped without it. */
+    /** A file of testdata/pictures; the test is skipped without it. */
     public static Path ofImages(String name) {
         return file("qwen3vl").resolveSibling("../pictures").resolve(name).normalize();
     }
 
-    /** Writes a model of testdata/images with the chat template of its references, and its projector beside it. */
+    /** Writes a model of testdata/pictures with the chat template of its references, and its projector beside it. */
     public static JsonNode writeSeeing(int index, Path model) throws IOException {
         JsonNode reference = JsonMapper.shared()
                 .readTree(ofImages("references.json"))

@@ -16,9 +16,11 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -26,6 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.library.Options;
 import shoal.library.Shoal;
+import shoal.verticles.TinyModels;
+import tools.jackson.databind.JsonNode;
 
 /** A household of three machines, whose coordinator sleeps, dies and returns. Clients ask their own machine, and never ask twice. */
 @Tag("slow")
@@ -122,6 +126,70 @@ final class FailoverIT {
                 "and the next");
     }
 
+    @Test
+    void anAnswerAboutAnImageGoesOn() throws Exception {
+        Path model = directory.resolve("models/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        var kitchen = start("kitchen", "up", model.toString());
+        var attic = standbyOf(kitchen);
+        String body = """
+        {"messages": [{"role": "user", "content": [{"type": "image_url", "image_url": "%s"},
+          {"type": "text", "text": "What is in the picture?"}]}],
+         "stream": true, "temperature": 0, "max_tokens": 1500, "ignore_eos": true}""".formatted(TinyModels.base64("square.png"));
+        List<String> expected = said(post(attic, "/v1/chat/completions", body)).toList();
+        var count = new AtomicInteger();
+        List<String> lines = post(attic, "/v1/chat/completions", body)
+                .peek(_ -> {
+                    if (count.incrementAndGet() == 20) {
+                        kitchen.process.destroyForcibly();
+                    }
+                })
+                .toList();
+        assertEquals(expected, said(lines.stream()).toList());
+        assertTrue(Streams.chunks(lines).getLast().at("/shoal/recoveries").asInt() > 0, attic::said);
+    }
+
+    @Test
+    void anEmbeddingThatASleeperWasAskedForComesFromItsSuccessor() throws Exception {
+        var kitchen = start(
+                "kitchen",
+                "up",
+                TinyModels.file("../embeddings/bert").normalize().toString());
+        var attic = standbyOf(kitchen);
+        String body = "{\"input\":[\"Once upon\",\"a time\"]}";
+        List<String> expected = post(attic, "/v1/embeddings", body).toList();
+        assertTrue(expected.toString().contains("\"embedding\":["), expected::toString);
+        kitchen.signal("STOP");
+        assertEquals(
+                vectors(expected), vectors(post(attic, "/v1/embeddings", body).toList()));
+        assertEquals("attic", leader(attic));
+    }
+
+    private static JsonNode vectors(List<String> lines) {
+        return Program.JSON.readTree(String.join("", lines)).path("data");
+    }
+
+    private Program.Running standbyOf(Program.Running owner) throws Exception {
+        var member = start("attic", "join", JoinIT.code(owner.awaitLine("others join with:  shoal join sh1-")));
+        member.awaitLog("stands by for coordinator");
+        member.awaitLine("the whole model is here");
+        leader(member);
+        return member;
+    }
+
+    private Stream<String> post(Program.Running door, String path, String body) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(
+                        URI.create(JoinIT.api(door)).resolve(path))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        return http.send(request, HttpResponse.BodyHandlers.ofLines()).body();
+    }
+
+    private static Stream<String> said(Stream<String> lines) {
+        return lines.flatMap(line -> SAID.matcher(line).results().map(MatchResult::group));
+    }
+
     /** Asks in every way at once, and lets something happen as soon as the first answer is under way. */
     private List<String> through(Program.Running door, Runnable event) throws Exception {
         URI base = URI.create(JoinIT.api(door));
@@ -131,18 +199,12 @@ final class FailoverIT {
         var begun = new CountDownLatch(3);
         var answers = new ArrayList<Future<String>>();
         for (List<String> asked : ASKED) {
-            HttpRequest request = HttpRequest.newBuilder(base.resolve(asked.getFirst()))
-                    .header("Content-Type", "application/json")
-                    .POST(HttpRequest.BodyPublishers.ofString(asked.getLast()))
-                    .build();
-            answers.add(readers.submit(() -> http.send(request, HttpResponse.BodyHandlers.ofLines())
-                    .body()
-                    .peek(_ -> {
-                        if (asked == ASKED.getFirst()) {
-                            begun.countDown();
-                        }
-                    })
-                    .flatMap(line -> SAID.matcher(line).results().map(MatchResult::group))
+            answers.add(readers.submit(() -> said(post(door, asked.getFirst(), asked.getLast())
+                            .peek(_ -> {
+                                if (asked == ASKED.getFirst()) {
+                                    begun.countDown();
+                                }
+                            }))
                     .collect(Collectors.joining("\n"))));
         }
         answers.add(readers.submit(() -> {
