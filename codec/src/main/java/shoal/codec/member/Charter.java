@@ -1,8 +1,10 @@
 package shoal.codec.member;
 
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
@@ -21,6 +23,7 @@ import shoal.codec.wire.ModelPreset;
  * @param models the names of the models' files
  * @param modelBytes of all of them together
  * @param presets by the names in models; older versions neither write nor read them
+ * @param settings profile keys that hold under every coordinator, each with its value as JSON; older versions lack them too
  */
 public record Charter(
         String name,
@@ -30,8 +33,13 @@ public record Charter(
         List<Endpoint> relays,
         List<String> models,
         long modelBytes,
-        Map<String, ModelPreset> presets) {
+        Map<String, ModelPreset> presets,
+        Map<String, String> settings) {
     private static final int MAX_MODELS = 64;
+    private static final int MAX_SETTINGS = 256;
+
+    /** The most that the keys and values of the settings may have together. */
+    public static final int MAX_SETTINGS_BYTES = 32 << 10;
 
     public Charter {
         Member.requireName(name);
@@ -42,6 +50,15 @@ public record Charter(
         relays = Fields.bounded(relays);
         models = List.copyOf(models);
         presets = Map.copyOf(presets);
+        settings = Map.copyOf(settings);
+        Bounds.requireRange("settings", settings.size(), 0, MAX_SETTINGS);
+        Bounds.requireRange(
+                "bytes of the swarm's settings",
+                settings.entrySet().stream()
+                        .mapToLong(each -> (each.getKey() + each.getValue()).getBytes(StandardCharsets.UTF_8).length)
+                        .sum(),
+                0,
+                MAX_SETTINGS_BYTES);
         Bounds.requireRange(
                 "bytes of presets",
                 presets.values().stream()
@@ -55,7 +72,7 @@ public record Charter(
         }
     }
 
-    /** One without presets. */
+    /** One without presets and settings. */
     public Charter(
             String name,
             String cluster,
@@ -64,7 +81,7 @@ public record Charter(
             List<Endpoint> relays,
             List<String> models,
             long modelBytes) {
-        this(name, cluster, isPrivate, addresses, relays, models, modelBytes, Map.of());
+        this(name, cluster, isPrivate, addresses, relays, models, modelBytes, Map.of(), Map.of());
     }
 
     public ModelPreset presetOf(String model) {
@@ -72,7 +89,7 @@ public record Charter(
     }
 
     public Charter withAddresses(List<Endpoint> others) {
-        return new Charter(name, cluster, isPrivate, others, relays, models, modelBytes, presets);
+        return new Charter(name, cluster, isPrivate, others, relays, models, modelBytes, presets, settings);
     }
 
     void write(ByteWriter out) {
@@ -84,15 +101,19 @@ public record Charter(
         out.putVarint(modelBytes);
     }
 
-    /** They end the roster, where older versions do not look, and pass them on with its signed bytes. */
-    void writePresets(ByteWriter out) {
-        if (!presets.isEmpty()) {
+    /** Presets and settings end the roster, where older versions do not look, and pass them on with its signed bytes. */
+    void writeLaterFields(ByteWriter out) {
+        if (!presets.isEmpty() || !settings.isEmpty()) {
             models.forEach(model -> out.putSizedBytes(
                     presets.containsKey(model) ? presetOf(model).toBytes() : new byte[0]));
         }
+        if (!settings.isEmpty()) {
+            out.putVarint(settings.size());
+            new TreeMap<>(settings).forEach((key, value) -> out.putText(key).putText(value));
+        }
     }
 
-    Charter readPresets(ByteCursor in) {
+    Charter readLaterFields(ByteCursor in) {
         var read = new HashMap<String, ModelPreset>();
         for (String model : in.remaining() == 0 ? List.<String>of() : models) {
             byte[] preset = in.readSizedBytes("preset", ModelPreset.MAX_BYTES);
@@ -100,7 +121,17 @@ public record Charter(
                 read.put(model, ModelPreset.parse(preset));
             }
         }
-        return new Charter(name, cluster, isPrivate, addresses, relays, models, modelBytes, read);
+        var values = new HashMap<String, String>();
+        if (in.remaining() > 0) {
+            Fields.readList(
+                            in,
+                            "settings",
+                            MAX_SETTINGS,
+                            () -> Map.entry(
+                                    in.readText("key", MAX_SETTINGS_BYTES), in.readText("value", MAX_SETTINGS_BYTES)))
+                    .forEach(each -> values.put(each.getKey(), each.getValue()));
+        }
+        return new Charter(name, cluster, isPrivate, addresses, relays, models, modelBytes, read, values);
     }
 
     static Charter read(ByteCursor in) {

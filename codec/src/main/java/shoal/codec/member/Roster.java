@@ -174,7 +174,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         members.forEach(member -> member.write(out));
         out.putVarint(removed.size());
         removed.stream().sorted().forEach(out::putLong);
-        charter.writePresets(out);
+        charter.writeLaterFields(out);
         return Signed.of(Signed.Purpose.ROSTER, out, owner);
     }
 
@@ -185,7 +185,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
             Charter charter = Charter.read(in);
             List<Member> members = Fields.readList(in, "members", MAX_MEMBERS, () -> Member.read(in));
             List<Long> removed = Fields.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial"));
-            return new Roster(version, charter.readPresets(in), members, Set.copyOf(removed));
+            return new Roster(version, charter.readLaterFields(in), members, Set.copyOf(removed));
         });
     }
 }

@@ -28,7 +28,16 @@ final class PresetRosterTest {
 
     private static Roster roster(Map<String, ModelPreset> presets) {
         return Roster.found(
-                new Charter("home", "shoal", false, List.of(), List.of(), List.of("a.gguf", "b.gguf"), 7, presets),
+                new Charter(
+                        "home",
+                        "shoal",
+                        false,
+                        List.of(),
+                        List.of(),
+                        List.of("a.gguf", "b.gguf"),
+                        7,
+                        presets,
+                        Map.of()),
                 new Member(-1, new NodeId(Hash256.ZERO), "home", Right.COORDINATE, false, false, List.of()));
     }
 

@@ -123,6 +123,7 @@ public final class Relaunch {
             "torrent",
             "verify-file",
             "status",
+            "config",
             "invite",
             "members",
             "remove",

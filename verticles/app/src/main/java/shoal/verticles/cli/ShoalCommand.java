@@ -31,6 +31,7 @@ import shoal.verticles.cli.model.PrefixCommand;
 import shoal.verticles.cli.model.QuantizeCommand;
 import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
+import shoal.verticles.cli.swarm.ConfigCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
 import shoal.verticles.cli.swarm.GatekeeperCommand;
 import shoal.verticles.cli.swarm.InviteCommand;
@@ -58,6 +59,7 @@ final class ShoalCommand implements Runnable {
             entry("up", UpCommand.class),
             entry("join", JoinCommand.class),
             entry("status", StatusCommand.class),
+            entry("config", ConfigCommand.class),
             entry("invite", InviteCommand.class),
             entry("members", MembersCommand.class),
             entry("remove", RemoveCommand.class),

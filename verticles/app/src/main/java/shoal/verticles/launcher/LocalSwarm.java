@@ -3,7 +3,6 @@ package shoal.verticles.launcher;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -22,7 +21,6 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.membership.SwarmBook;
 
 /** Runs several roles in this process, each with its shipped profile. The rendezvous comes first, and the others join it. */
@@ -68,7 +66,7 @@ public final class LocalSwarm implements AutoCloseable {
     public RoleProcess start(Role role, String name, Consumer<ProfileReader> settings, Consumer<CommandBus> listener)
             throws IOException, InterruptedException {
         var reader = new ProfileReader()
-                .file(ShippedProfile.write(role.text(), Files.createDirectories(directory)))
+                .shipped(role.text())
                 .set("cluster.drainSeconds=0"); // All roles end together, so no node is left to take work over.
         if (!isFree(reader.read().quic().port())) {
             reader.set("quic.port=0");

@@ -2,7 +2,6 @@ package shoal.verticles.launcher;
 
 import io.vertx.core.Deployable;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -31,8 +30,6 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
-import shoal.verticles.config.ProfileException;
-import shoal.verticles.config.TextFile;
 import shoal.verticles.coordinator.CoordinatorVerticle;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.dht.SavedTable;
@@ -84,7 +81,6 @@ record RoleVerticles(
         Tracer tracer,
         ModelPreset preset) {
     private static final Logger LOG = LoggerFactory.getLogger(RoleVerticles.class);
-    private static final int MIN_KEY_LENGTH = 16;
 
     /** Returns them in the order in which they start. @param computing the network as the stage and the projector see it */
     List<Deployable> all(Peers computing, UnaryOperator<Kernels> aroundKernels) throws IOException {
@@ -237,28 +233,12 @@ record RoleVerticles(
     }
 
     private @Nullable String apiKey() {
-        String file = profile.api().keyFile();
-        if (file == null) {
-            if (!profile.api().isLoopback()) {
-                LOG.warn(
-                        "any client that reaches {}:{} may use the model. Set api.keyFile to require a key.",
-                        profile.api().host(),
-                        profile.api().port());
-            }
-            return null;
+        if (profile.api().keyFile() == null && !profile.api().isLoopback()) {
+            LOG.warn(
+                    "any client that reaches {}:{} may use the model. Set api.keyFile to require a key.",
+                    profile.api().host(),
+                    profile.api().port());
         }
-        try {
-            String key = TextFile.read(Path.of(file)).strip();
-            if (key.length() < MIN_KEY_LENGTH || key.lines().count() != 1) {
-                throw new ProfileException("api.keyFile " + file + " must hold one line of at least " + MIN_KEY_LENGTH
-                        + " characters. Make one with: head -c 32 /dev/urandom | base64 > FILE");
-            }
-            return key;
-        } catch (IOException unreadable) {
-            throw new ProfileException("api.keyFile " + file
-                    + (Files.exists(Path.of(file))
-                            ? " cannot be read: " + unreadable.getMessage()
-                            : " does not exist. Make it with: head -c 32 /dev/urandom | base64 > FILE"));
-        }
+        return ApiKey.read(profile.api());
     }
 }

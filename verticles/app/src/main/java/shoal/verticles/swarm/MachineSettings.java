@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import shoal.codec.base.Contact;
@@ -15,6 +16,7 @@ import shoal.codec.member.InvitationCode;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
+import shoal.verticles.launcher.ApiKey;
 import shoal.verticles.launcher.OwnAddresses;
 
 /**
@@ -30,9 +32,39 @@ public record MachineSettings(Path store, String software, String machineName, C
 
     /** The keys that all roles share. Without one of the user's, they listen on all addresses. */
     public Profile profile() {
-        var reader = new ProfileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
+        return reader().read();
+    }
+
+    /** Those of the user's keys that the owner signs for the whole swarm. */
+    public Map<String, String> ofSwarm() {
+        return SettingScope.forCharter(reader());
+    }
+
+    /** The keys of a user who has chosen nothing. */
+    public static ProfileReader defaults() {
+        return new ProfileReader().set("quic.host=0.0.0.0").set("quic.port=" + InvitationCode.USUAL_PORT);
+    }
+
+    /** @throws ProfileException for a value with which the machine would not start, whatever its network is then */
+    public void checkKeys() {
+        Profile profile = profile();
+        if (!profile.api().enabled()) {
+            throw new ProfileException("up and join need api.enabled. Leave that key out.");
+        }
+        profile.api().allowedOrigins();
+        profile.api().allowedHosts();
+        profile.api().allowedImageOrigins();
+        ApiKey.read(profile.api());
+        profile.compute().heldExperts();
+        profile.quic().advertised();
+        profile.relay().relays();
+        profile.store().lookInPaths();
+    }
+
+    private ProfileReader reader() {
+        ProfileReader reader = defaults();
         keys.accept(reader);
-        return reader.read();
+        return reader;
     }
 
     /** The same with torrent.public. */

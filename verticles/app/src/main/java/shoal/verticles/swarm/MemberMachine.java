@@ -2,7 +2,6 @@ package shoal.verticles.swarm;
 
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -11,7 +10,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
-import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -25,8 +23,8 @@ public final class MemberMachine implements AutoCloseable {
     private final MachineRoles roles;
     private final Departure departure = new Departure();
     private volatile @Nullable RoleProcess nodeProcess;
-    private long standsByBytes;
-    private Map<String, ModelPreset> standsByPresets = Map.of();
+    /** All of the charter that the running coordinators were started with. */
+    private List<Object> standsByFor = List.of();
 
     public MemberMachine(MachineSettings settings, SwarmBook book) {
         this.settings = settings;
@@ -102,20 +100,18 @@ public final class MemberMachine implements AutoCloseable {
     /** Starts and ends the coordinators. The size tells a model from another one of the same name. */
     private void standBy(Charter charter) throws IOException, InterruptedException {
         List<String> models = book.right() == Right.COORDINATE ? charter.models() : List.of();
-        if (List.copyOf(roles.coordinators().keySet()).equals(models)
-                && standsByBytes == charter.modelBytes()
-                && standsByPresets.equals(charter.presets())) {
+        List<Object> wanted = List.of(models, charter.modelBytes(), charter.presets(), charter.settings());
+        if (wanted.equals(standsByFor)) {
             return;
         }
-        standsByBytes = charter.modelBytes();
-        standsByPresets = charter.presets();
+        standsByFor = wanted;
         roles.stopCoordinators();
         for (String model : models) {
-            roles.startCoordinator(
-                    model,
-                    charter.presetOf(model),
-                    reader -> reader.set("coordinator.standby=true")
-                            .option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine()))));
+            roles.startCoordinator(model, charter.presetOf(model), reader -> {
+                SettingScope.apply(charter, reader);
+                reader.set("coordinator.standby=true")
+                        .option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine())));
+            });
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
@@ -113,6 +114,40 @@ public final class ProfileReader {
         }
     }
 
+    /** Lays a role's built-in profile over the defaults. */
+    public ProfileReader shipped(String role) throws IOException {
+        merge(tree, (ObjectNode) JSON.readTree(ShippedProfile.bytes(role)));
+        return this;
+    }
+
+    /** All keys of a profile, dotted, in the schema's order. */
+    public List<String> keys() {
+        return keys(schema, "").toList();
+    }
+
+    private static Stream<String> keys(JsonNode section, String prefix) {
+        return section.path("properties")
+                .propertyStream()
+                .flatMap(each -> each.getValue().has("properties")
+                        ? keys(each.getValue(), prefix + each.getKey() + ".")
+                        : Stream.of(prefix + each.getKey()));
+    }
+
+    /** A key's value so far, unchecked. */
+    public JsonNode value(String key) {
+        JsonNode value = tree.at("/" + key.replace('.', '/'));
+        return value.isMissingNode() ? JSON.nullNode() : value;
+    }
+
+    /** Whether an option has set the key, or its whole section. */
+    public boolean isSet(String key) {
+        return origins.keySet().stream().anyMatch(set -> key.equals(set) || key.startsWith(set + "."));
+    }
+
+    public static boolean isPath(String key) {
+        return PATH_KEYS.entrySet().stream().anyMatch(each -> key.equals(each.getValue() + "." + each.getKey()));
+    }
+
     private static String text(Path file) throws IOException {
         if (ShippedProfile.NAMES.contains(file.toString()) && !Files.isRegularFile(file)) {
             return new String(ShippedProfile.bytes(file.toString()), StandardCharsets.UTF_8);
@@ -158,8 +193,12 @@ public final class ProfileReader {
             throw new ProfileException("--set " + assignment + " is no key=value, such as quic.port=51820.");
         }
         String key = assignment.substring(0, equals);
-        JsonNode type = typeOf(key);
-        return put(key, valueOf(assignment.substring(equals + 1), type), "--set " + key);
+        return put(key, parse(key, assignment.substring(equals + 1)), "--set " + key);
+    }
+
+    /** Reads a key's value as a person types it. */
+    public JsonNode parse(String key, String typed) {
+        return valueOf(typed, typeOf(key));
     }
 
     /** Sets a key, on behalf of an option by that name. */

@@ -124,7 +124,7 @@ public final class InviteCommand implements Callable<Integer> {
         if (uses < 1 || uses > Roster.MAX_MEMBERS) {
             throw new ProfileException("--uses is " + uses + ", allowed are 1.." + Roster.MAX_MEMBERS + ".");
         }
-        SwarmStoreOption.Found found = store.find();
+        MachineStore found = store.find();
         JsonNode answer = found.give(Orders.order("invite")
                 .put("right", right.name())
                 .put("seconds", valid.toSeconds())
@@ -155,21 +155,21 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     /** It works while nothing runs too, so that a leaked code need not be valid for a moment after the next start. */
-    private void withdraw(SwarmStoreOption.Found found, String typed) throws IOException {
+    private void withdraw(MachineStore found, String typed) throws IOException {
         List<Ledger.Entry> meant = meant(found.book(), typed);
         Set<Hash256> tickets =
                 meant.stream().map(entry -> entry.invitation().ticket()).collect(Collectors.toSet());
-        if (found.running()) {
+        if (found.isRunning()) {
             ObjectNode order = Orders.order("withdraw");
             ArrayNode named = order.putArray("tickets");
             tickets.forEach(ticket -> named.add(ticket.toHex()));
             found.give(order);
         } else {
-            try (FileChannel lock = SeedLinks.tryLock(found.store())) {
+            try (FileChannel lock = SeedLinks.tryLock(found.path())) {
                 if (lock == null) {
                     throw new IOException("this machine's swarm is still starting. Try again in a moment.");
                 }
-                new SwarmOwner(SwarmBook.open(found.store()).orElseThrow()).withdraw(tickets);
+                new SwarmOwner(SwarmBook.open(found.path()).orElseThrow()).withdraw(tickets);
             }
         }
         List<String> ids = meant.stream().map(entry -> entry.invitation().id()).toList();

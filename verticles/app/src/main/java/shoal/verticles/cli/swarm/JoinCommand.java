@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -77,7 +78,7 @@ public final class JoinCommand implements Callable<Integer> {
             throw new ProfileException("shards are put together into a file. Name it with --out FILE.");
         }
         InvitationCode code = words.isEmpty() ? null : parse(typed);
-        MachineSettings settings = machineOptions.settings(MachineOptions.MEMBER_STORE);
+        MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         if (Orders.isRunning(settings.store())) {
             throw new ProfileException(
                     "another shoal join or shoal up uses " + settings.store() + ". End it, or pass --store DIR.");

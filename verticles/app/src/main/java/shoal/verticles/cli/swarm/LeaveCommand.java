@@ -19,17 +19,17 @@ public final class LeaveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        SwarmStoreOption.Found found = store.find(MachineOptions.MEMBER_STORE, MachineOptions.OWNER_STORE);
+        MachineStore found = store.findMembership();
         String name = found.book().roster().charter().name();
         if (found.book().isOwner()) {
             throw new IOException("this machine owns \"" + name
-                    + "\" and cannot leave it. Ctrl-C stops shoal up; to end the swarm, remove its members and delete "
-                    + found.store() + ".");
+                    + "\" and cannot leave it. shoal down stops it; to end the swarm, remove its members and delete "
+                    + found.path() + ".");
         }
-        boolean told = found.running()
+        boolean told = found.isRunning()
                 && found.give(Orders.order("leave")).path("owner_told").asBoolean();
         found.book().end();
-        System.out.println("This machine has left \"" + name + "\"; the model's files stay in " + found.store() + "."
+        System.out.println("This machine has left \"" + name + "\"; the model's files stay in " + found.path() + "."
                 + (told
                         ? ""
                         : " The owner was not told, and takes it off the list with: shoal remove "

@@ -9,6 +9,9 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
@@ -22,12 +25,14 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.Signals;
+import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.SavedSettings;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** The options that {@code up} and {@code join} share. */
 final class MachineOptions {
-    static final String OWNER_STORE = "up";
-    static final String MEMBER_STORE = "join";
 
     static final String EXPERT_BYTES_HELP =
             "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
@@ -47,8 +52,7 @@ final class MachineOptions {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description =
-                    "Where keys, roster and files lie (default: up or join in ~/.shoal when installed, else in models_cache).")
+            description = "Where keys, settings, roster and files lie. Default: " + DefaultStore.HELP)
     private @Nullable Path store;
 
     @Option(
@@ -71,6 +75,12 @@ final class MachineOptions {
                     "quic.advertise: a further address to tell others, such as that of a router that forwards the UDP port.")
     private @Nullable String advertisedAddress;
 
+    @Option(
+            names = "--api-key-file",
+            paramLabel = "FILE",
+            description = "api.keyFile: a file with the key that clients must send. It is remembered.")
+    private @Nullable Path apiKeyFile;
+
     @Option(names = "--hold-experts", paramLabel = "LIST", description = HOLD_EXPERTS_HELP)
     private @Nullable String holdExperts;
 
@@ -80,39 +90,70 @@ final class MachineOptions {
     @Option(names = "--public", description = Links.PUBLIC_HELP)
     private boolean isPublic;
 
-    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override a key in the profiles of all roles.")
+    @Option(
+            names = "--set",
+            paramLabel = "KEY=VALUE",
+            description = "Set a profile key for this run. shoal config set keeps one.")
     private List<String> assignments = List.of();
-
-    /** @param otherwise the folder in the default store that is used without --store */
-    Path store(String otherwise) {
-        return store == null ? DefaultStore.ofProcess().ofCommand(otherwise) : store;
-    }
 
     @Nullable String name() {
         return name;
     }
 
-    /** Refuses wrong settings before anything is downloaded or redeemed. */
-    MachineSettings settings(String otherwise) throws IOException {
-        var checked = new MachineSettings(
-                store(otherwise), "shoal " + Version.number(), name == null ? hostName() : name, this::apply);
-        Profile.Api api = checked.profile().api();
-        if (!api.enabled()) {
-            throw new ProfileException("up and join need api.enabled. Leave that key out.");
+    /**
+     * Refuses wrong settings before anything is downloaded or redeemed, and then saves those that are remembered.
+     *
+     * @param command that starts the machine
+     * @param remembered the command's own keys that are
+     */
+    MachineSettings settings(String command, Map<String, JsonNode> remembered) throws IOException {
+        Path folder = MachineStore.of(store, command);
+        if (SwarmBook.open(MachineStore.root(store)).isEmpty()) {
+            SavedSettings.adopt(MachineStore.root(store), folder);
         }
-        api.allowedOrigins();
-        api.allowedHosts();
-        checked.profile().compute().heldExperts();
-        checked.check();
-        int free = freeApiPort(api);
-        return new MachineSettings(checked.store(), checked.software(), checked.machineName(), reader -> {
+        SavedSettings before = SavedSettings.read(folder);
+        SavedSettings saved = remembering(before, remembered);
+        Consumer<ProfileReader> keys = reader -> {
+            saved.applyTo(reader);
             apply(reader);
-            reader.option("--port", "api.port", free);
-        });
+        };
+        var checked = new MachineSettings(folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
+        checked.checkKeys();
+        checked.check();
+        int free = freeApiPort(checked.profile().api(), saved.values().containsKey("api.port"));
+        if (!saved.equals(before)) {
+            saved.write();
+        }
+        return new MachineSettings(
+                folder,
+                checked.software(),
+                checked.machineName(),
+                keys.andThen(reader -> reader.option("--port", "api.port", free)));
     }
 
-    private int freeApiPort(Profile.Api api) {
-        boolean isChosen = port != null || assignments.stream().anyMatch(each -> each.startsWith("api.port="));
+    private SavedSettings remembering(SavedSettings before, Map<String, JsonNode> remembered) {
+        SavedSettings all = apiKeyFile == null
+                ? before
+                : before.with(
+                        "api.keyFile",
+                        JsonNodeFactory.instance.stringNode(
+                                apiKeyFile.toAbsolutePath().toString()));
+        for (Map.Entry<String, JsonNode> each : remembered.entrySet()) {
+            all = all.with(each.getKey(), each.getValue());
+        }
+        return all;
+    }
+
+    /** A line for the user if a setting will be gone at the next start. */
+    Optional<String> note() {
+        return assignments.isEmpty()
+                ? Optional.empty()
+                : Optional.of("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
+    }
+
+    private int freeApiPort(Profile.Api api, boolean isSaved) {
+        boolean isChosen =
+                isSaved || port != null || assignments.stream().anyMatch(each -> each.startsWith("api.port="));
         for (int next = api.port(); ; next++) {
             try {
                 new ServerSocket(next, 1, InetAddress.getByName(api.host())).close();

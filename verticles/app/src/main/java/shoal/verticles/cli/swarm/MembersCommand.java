@@ -22,8 +22,8 @@ public final class MembersCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        SwarmStoreOption.Found found = store.find();
-        JsonNode status = found.running() ? found.give(Orders.order("status")) : SwarmView.roster(found.book());
+        MachineStore found = store.find();
+        JsonNode status = found.isRunning() ? found.give(Orders.order("status")) : SwarmView.roster(found.book());
         System.out.println(json ? status.path("members") : StatusText.members(status));
         return CommandLine.ExitCode.OK;
     }

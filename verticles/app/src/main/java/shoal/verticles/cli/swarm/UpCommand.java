@@ -3,6 +3,7 @@ package shoal.verticles.cli.swarm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -22,11 +23,13 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.swarm.MachineSettings;
 import shoal.verticles.swarm.OwnerMachine;
+import tools.jackson.databind.JsonNode;
 
 /** Starts a swarm from models: a rendezvous, a node, and a coordinator for each model, all in one process. */
 @Command(
@@ -53,6 +56,13 @@ public final class UpCommand implements Callable<Integer> {
             description =
                     "Keep the first and last layers here, so that no other machine sees text or token ids. The choice is remembered.")
     private @Nullable Boolean isPrivate;
+
+    @Option(
+            names = "--context",
+            paramLabel = "N",
+            description =
+                    "compute.contextLength: the most tokens of a conversation, 0 for the model's own. It is remembered.")
+    private @Nullable Integer context;
 
     @Option(names = "--no-invitation", description = "Print no invitation, as for a service whose output is logged.")
     private boolean withoutInvitation;
@@ -84,7 +94,7 @@ public final class UpCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineSettings chosen =
-                machineOptions.settings(MachineOptions.OWNER_STORE).withTracker(tracker);
+                machineOptions.settings(MachineStore.OWNER, remembered()).withTracker(tracker);
         List<Endpoint> named = namedRelays(chosen);
         Optional<SwarmBook> before = SwarmBook.open(chosen.store());
         if (before.isPresent() && !before.get().isOwner()) {
@@ -134,6 +144,16 @@ public final class UpCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
+    private Map<String, JsonNode> remembered() {
+        if (context == null) {
+            return Map.of();
+        }
+        String key = "compute.contextLength";
+        ProfileReader checked = new ProfileReader().option("--context", key, context);
+        checked.read();
+        return Map.of(key, checked.value(key));
+    }
+
     private List<Endpoint> namedRelays(MachineSettings settings) {
         List<Endpoint> named = Stream.concat(
                         relays.stream().filter(each -> !each.equals("none")).map(Profile.Relay::address),
@@ -169,6 +189,7 @@ public final class UpCommand implements Callable<Integer> {
                 earlier != null && relays.isEmpty() && named.isEmpty() ? earlier.relays() : named,
                 seeds.names(),
                 seeds.bytes(),
-                presets.forMembers(isPrivate(earlier)));
+                presets.forMembers(isPrivate(earlier)),
+                isPrivate(earlier) ? Map.of() : settings.ofSwarm());
     }
 }

@@ -1,0 +1,91 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.cli.common.Version;
+import shoal.verticles.config.DefaultStore;
+import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.
+ */
+record MachineStore(Path path, SwarmBook book) {
+    static final String OWNER = "up";
+    static final String MEMBER = "join";
+
+    /** The folder that the user has named, or the default one. */
+    static Path root(@Nullable Path named) {
+        return named == null ? DefaultStore.ofProcess().root() : named;
+    }
+
+    /** Prefers one that runs, and then the order of the commands. */
+    static Optional<MachineStore> find(@Nullable Path named, String... commands) throws IOException {
+        var places = new LinkedHashSet<Path>();
+        if (named != null) {
+            places.add(named);
+        }
+        for (String command : commands) {
+            places.add(root(named).resolve(command));
+            if (named == null) {
+                places.add(DefaultStore.ofProcess().ofCommand(command)); // Earlier checkouts did not read SHOAL_STORE.
+            }
+        }
+        places.add(root(named));
+        var found = new ArrayList<MachineStore>();
+        for (Path place : places) {
+            SwarmBook.open(place)
+                    .map(book -> new MachineStore(place, book))
+                    .filter(store -> place.equals(named) || List.of(commands).contains(store.command()))
+                    .ifPresent(found::add);
+        }
+        for (MachineStore store : found) {
+            if (store.isRunning()) {
+                return Optional.of(store);
+            }
+        }
+        return found.stream().findFirst();
+    }
+
+    /** Where this command keeps its swarm, whether it has one yet or not. */
+    static Path of(@Nullable Path named, String command) throws IOException {
+        return find(named, command)
+                .map(MachineStore::path)
+                .orElse(named == null ? root(null).resolve(command) : named);
+    }
+
+    /** The command that starts it. */
+    String command() {
+        return book.isOwner() ? OWNER : MEMBER;
+    }
+
+    String swarmName() {
+        return book.roster().charter().name();
+    }
+
+    boolean isRunning() throws IOException {
+        return Orders.isRunning(path);
+    }
+
+    /** @throws IOException if nothing runs there */
+    Orders orders() throws IOException {
+        if (!isRunning()) {
+            throw new IOException(
+                    "\"" + swarmName() + "\" does not run on this machine. Start it with: shoal " + command());
+        }
+        return new Orders(path, "shoal " + Version.number());
+    }
+
+    JsonNode give(ObjectNode order) throws IOException {
+        try (Orders orders = orders()) {
+            return orders.give(order);
+        }
+    }
+}

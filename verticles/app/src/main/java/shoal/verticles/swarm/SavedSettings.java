@@ -1,0 +1,77 @@
+package shoal.verticles.swarm;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import shoal.verticles.config.JsonFault;
+import shoal.verticles.config.JsonText;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.config.ProfileReader;
+import shoal.verticles.config.TextFile;
+import shoal.verticles.disk.AtomicFile;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * What {@code shoal config} keeps in a machine's store: one JSON object of dotted profile keys.
+ *
+ * @param values unchecked, so that a wrong one can still be taken out
+ */
+public record SavedSettings(Path file, SortedMap<String, JsonNode> values) {
+    private static final String NAME = "settings.json";
+    private static final long MAX_BYTES = 1 << 20;
+
+    /** @throws ProfileException if the file is damaged */
+    public static SavedSettings read(Path store) throws IOException {
+        Path file = store.resolve(NAME);
+        var values = new TreeMap<String, JsonNode>();
+        if (Files.exists(file)) {
+            parse(file).forEachEntry(values::put);
+        }
+        return new SavedSettings(file, values);
+    }
+
+    private static JsonNode parse(Path file) throws IOException {
+        String fault;
+        try {
+            if (Files.size(file) <= MAX_BYTES && JsonText.parse(TextFile.read(file)) instanceof ObjectNode object) {
+                return object;
+            }
+            fault = "is no JSON object of settings.";
+        } catch (JacksonException malformed) {
+            fault = JsonFault.of(malformed);
+        }
+        throw new ProfileException(file + " " + fault + " Mend it, or delete it for the defaults.");
+    }
+
+    /** Settings that were made before the machine had a swarm lie in the folder above its store. This moves them in. */
+    public static void adopt(Path above, Path store) throws IOException {
+        if (Files.exists(above.resolve(NAME)) && !Files.exists(store.resolve(NAME))) {
+            Files.move(above.resolve(NAME), Files.createDirectories(store).resolve(NAME));
+        }
+    }
+
+    public void applyTo(ProfileReader reader) {
+        values.forEach((key, value) -> reader.option(file.toString(), key, value));
+    }
+
+    /** @param value null for the default */
+    public SavedSettings with(String key, @Nullable JsonNode value) {
+        var changed = new TreeMap<>(values);
+        changed.compute(key, (_, _) -> value);
+        return new SavedSettings(file, changed);
+    }
+
+    public void write() throws IOException {
+        Files.createDirectories(file.toAbsolutePath().resolveSibling("."));
+        AtomicFile.write(
+                file,
+                JsonMapper.shared().createObjectNode().setAll(values).toPrettyString() + "\n",
+                AtomicFile.Option.DURABLE);
+    }
+}
