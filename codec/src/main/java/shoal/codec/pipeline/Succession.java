@@ -157,6 +157,10 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     private @Nullable NodeId leader;
     private @Nullable NodeId lastLeader;
     private @Nullable NodeId dead;
+
+    /** The primary that this one has just stepped down for. */
+    private @Nullable NodeId stronger;
+
     private long deadUntil;
     private long patientUntil = NEVER;
     private long takeOverAt = NEVER;
@@ -253,6 +257,8 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
                 standingBy.put(other, nowNanos);
                 if (other.equals(leader)) {
                     look(PATIENCE); // It works no more.
+                } else if (other.equals(stronger)) {
+                    patientUntil = Math.min(patientUntil, nowNanos); // Each has stepped down for the other.
                 }
             }
             case Input.Broken() -> {
@@ -334,6 +340,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         term = Math.max(term, theirs);
         leader = other;
         lastLeader = other;
+        stronger = null;
         nextLook = lastNanos + LATER_LOOK_NANOS;
         effects.add(new Effect.Follow(other));
     }
@@ -412,6 +419,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
                     .orElseThrow();
             if (!strongest.id().equals(self)) {
                 rest();
+                stronger = strongest.id();
             }
         }
     }
@@ -457,6 +465,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     private void enter(State next) {
         state = next;
         leader = null;
+        stronger = null;
         takeOverAt = NEVER;
         rivalries.clear();
         witnesses.replaceAll((_, witness) -> new Witness(false, witness.lease()));

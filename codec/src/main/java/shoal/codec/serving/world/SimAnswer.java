@@ -216,11 +216,11 @@ final class SimAnswer {
                     !claimsTheUsualBits(whole.provenance()) || received.equals(expected), name + " ends too early");
         } else if (last instanceof RequestEvent.Failed failed) {
             // What was signed, audited or journalled cannot go on in other bits.
-            boolean needsItsBits = resumable || cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);
-            boolean isGivenUp =
-                    failed.code() == ErrorCode.LOST || failed.code() == ErrorCode.INTERNAL && cluster.scenario.audits();
+            boolean isChecked = cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);
+            boolean isGivenUp = failed.code() == ErrorCode.LOST || failed.code() == ErrorCode.INTERNAL && isChecked;
             Violation.unless(
-                    needsItsBits && !cluster.scenario.isExact() && isGivenUp, name + " fails: " + failed.message());
+                    (resumable || isChecked) && !cluster.scenario.isExact() && isGivenUp,
+                    name + " fails: " + failed.message());
             door.tell("loses " + name + ": " + failed.message());
         }
     }
