@@ -5,11 +5,13 @@ import java.util.Locale;
 import java.util.function.Function;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.OptionSpec;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.Suggestion;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
@@ -38,11 +40,12 @@ public final class Main {
         registerNumber(line, long.class, Long.class, Long::valueOf, "whole number");
         registerNumber(line, float.class, Float.class, Float::valueOf, "number");
         line.setParameterExceptionHandler((failure, _) -> {
-            System.err.println("shoal: " + WebAddress.redact(ErrorLine.of(failure)) + " Try: shoal "
-                    + (failure.getCommandLine().getCommandName().equals("shoal")
-                            ? ""
-                            : failure.getCommandLine().getCommandName() + " ")
-                    + "--help");
+            System.err.println(
+                    "shoal: " + WebAddress.redact(ErrorLine.of(failure)) + suggestion(failure) + " Try: shoal "
+                            + (failure.getCommandLine().getCommandName().equals("shoal")
+                                    ? ""
+                                    : failure.getCommandLine().getCommandName() + " ")
+                            + "--help");
             return ExitCodes.USAGE;
         });
         line.setExecutionExceptionHandler((failure, _, _) -> {
@@ -56,6 +59,23 @@ public final class Main {
             return failure instanceof ProfileException ? ExitCodes.USAGE : ExitCodes.FAILURE;
         });
         return line.execute(args);
+    }
+
+    private static String suggestion(CommandLine.ParameterException failure) {
+        if (!(failure instanceof CommandLine.UnmatchedArgumentException unknown)
+                || unknown.getUnmatched().isEmpty()) {
+            return "";
+        }
+        String word = unknown.getUnmatched().getFirst();
+        CommandLine command = failure.getCommandLine();
+        return word.startsWith("--")
+                ? Suggestion.of(
+                        word.replaceFirst("(?s)=.*", ""),
+                        command.getCommandSpec().options().stream()
+                                .filter(option -> !option.hidden())
+                                .map(OptionSpec::longestName)
+                                .toList())
+                : command.getParent() == null ? ShoalCommand.suggestion(word) : "";
     }
 
     private static Path path(String typed) {

@@ -124,6 +124,11 @@ public final class Relaunch {
             "verify-file",
             "status",
             "config",
+            "down",
+            "logs",
+            "service",
+            "pause",
+            "resume",
             "invite",
             "members",
             "remove",
@@ -309,8 +314,7 @@ public final class Relaunch {
     /** Returns only if the relaunch fails. Shoal then uses slower kernels, and tells the user. */
     private static void startAgain(List<String> flags, String classPath, Class<?> main, String[] args) {
         var command = new ArrayList<String>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", isWindows() ? "java.exe" : "java")
-                .toString());
+        command.add(Path.of(System.getProperty("java.home"), "bin", program()).toString());
         List<String> own = ownArguments();
         int program = own.indexOf("-jar");
         command.addAll(flags);
@@ -350,6 +354,13 @@ public final class Relaunch {
         return url.startsWith("jar:file:")
                 ? Path.of(URI.create(url.substring("jar:".length(), url.lastIndexOf("!/"))))
                 : null;
+    }
+
+    /** A process that Windows has started without a window must not open one. */
+    private static String program() {
+        return !isWindows()
+                ? "java"
+                : ProcessHandle.current().info().command().orElse("").endsWith("javaw.exe") ? "javaw.exe" : "java.exe";
     }
 
     private static boolean isWindows() {

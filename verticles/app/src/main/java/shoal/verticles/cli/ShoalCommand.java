@@ -1,13 +1,16 @@
 package shoal.verticles.cli;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.Suggestion;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.FetchCommand;
 import shoal.verticles.cli.files.LsCommand;
@@ -33,16 +36,19 @@ import shoal.verticles.cli.model.SplitCommand;
 import shoal.verticles.cli.model.TokenizeCommand;
 import shoal.verticles.cli.swarm.ConfigCommand;
 import shoal.verticles.cli.swarm.DoctorCommand;
+import shoal.verticles.cli.swarm.DownCommand;
 import shoal.verticles.cli.swarm.GatekeeperCommand;
 import shoal.verticles.cli.swarm.InviteCommand;
 import shoal.verticles.cli.swarm.JoinCommand;
 import shoal.verticles.cli.swarm.LeaveCommand;
+import shoal.verticles.cli.swarm.LogsCommand;
 import shoal.verticles.cli.swarm.MembersCommand;
 import shoal.verticles.cli.swarm.PlanCommand;
 import shoal.verticles.cli.swarm.RehearseRolesCommand;
 import shoal.verticles.cli.swarm.RemoveCommand;
 import shoal.verticles.cli.swarm.RestCommand;
 import shoal.verticles.cli.swarm.RoleCommand;
+import shoal.verticles.cli.swarm.ServiceCommand;
 import shoal.verticles.cli.swarm.StatusCommand;
 import shoal.verticles.cli.swarm.UpCommand;
 import shoal.verticles.cli.swarm.VerifyCommand;
@@ -54,50 +60,102 @@ import shoal.verticles.cli.swarm.VerifyCommand;
         mixinStandardHelpOptions = true,
         versionProvider = Version.class)
 final class ShoalCommand implements Runnable {
+    private record Group(String title, List<Map.Entry<String, Class<?>>> commands) {}
+
     /** The commands, by the names in their annotations, in the order of the help. */
-    static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
-            entry("up", UpCommand.class),
-            entry("join", JoinCommand.class),
-            entry("status", StatusCommand.class),
-            entry("config", ConfigCommand.class),
-            entry("invite", InviteCommand.class),
-            entry("members", MembersCommand.class),
-            entry("remove", RemoveCommand.class),
-            entry("leave", LeaveCommand.class),
-            entry("demo", DemoCommand.class),
-            entry("rendezvous", RoleCommand.Rendezvous.class),
-            entry("node", RoleCommand.Node.class),
-            entry("coordinator", RoleCommand.Coordinator.class),
-            entry("tracker", TrackerCommand.class),
-            entry("generate", GenerateCommand.class),
-            entry("chat", ChatCommand.class),
-            entry("prefix", PrefixCommand.class),
-            entry("apply-template", ApplyTemplateCommand.class),
-            entry("split", SplitCommand.class),
-            entry("tokenize", TokenizeCommand.class),
-            entry("logits", LogitsCommand.class),
-            entry("inspect", InspectCommand.class),
-            entry("perplexity", PerplexityCommand.class),
-            entry("convert", ConvertCommand.class),
-            entry("quantize", QuantizeCommand.class),
-            entry("make-model", MakeModelCommand.class),
-            entry("torrent", TorrentCommand.class),
-            entry("seed", SeedCommand.class),
-            entry("rehearse", RehearseCommand.class),
-            entry("rehearse-roles", RehearseRolesCommand.class),
-            entry("fetch", FetchCommand.class),
-            entry("push", PushCommand.class),
-            entry("verify-file", VerifyFileCommand.class),
-            entry("ls", LsCommand.class),
-            entry("rm", RmCommand.class),
-            entry("pin", PinCommand.class),
-            entry("plan", PlanCommand.class),
-            entry("gatekeeper", GatekeeperCommand.class),
-            entry("verify", VerifyCommand.class),
-            entry("pause", RestCommand.Pause.class),
-            entry("resume", RestCommand.Resume.class),
-            entry("doctor", DoctorCommand.class),
-            entry("completion", CompletionCommand.class));
+    private static final List<Group> GROUPS = List.of(
+            new Group(
+                    "Every day",
+                    List.of(
+                            entry("up", UpCommand.class),
+                            entry("join", JoinCommand.class),
+                            entry("status", StatusCommand.class),
+                            entry("chat", ChatCommand.class),
+                            entry("down", DownCommand.class),
+                            entry("logs", LogsCommand.class),
+                            entry("config", ConfigCommand.class),
+                            entry("service", ServiceCommand.class),
+                            entry("pause", RestCommand.Pause.class),
+                            entry("resume", RestCommand.Resume.class))),
+            new Group(
+                    "Machines of a swarm",
+                    List.of(
+                            entry("invite", InviteCommand.class),
+                            entry("members", MembersCommand.class),
+                            entry("remove", RemoveCommand.class),
+                            entry("leave", LeaveCommand.class),
+                            entry("plan", PlanCommand.class),
+                            entry("doctor", DoctorCommand.class),
+                            entry("verify", VerifyCommand.class),
+                            entry("demo", DemoCommand.class))),
+            new Group(
+                    "Models",
+                    List.of(
+                            entry("generate", GenerateCommand.class),
+                            entry("ls", LsCommand.class),
+                            entry("rm", RmCommand.class),
+                            entry("pin", PinCommand.class),
+                            entry("inspect", InspectCommand.class),
+                            entry("convert", ConvertCommand.class),
+                            entry("quantize", QuantizeCommand.class),
+                            entry("prefix", PrefixCommand.class))),
+            new Group(
+                    "Looking into a model",
+                    List.of(
+                            entry("tokenize", TokenizeCommand.class),
+                            entry("apply-template", ApplyTemplateCommand.class),
+                            entry("logits", LogitsCommand.class),
+                            entry("perplexity", PerplexityCommand.class),
+                            entry("gatekeeper", GatekeeperCommand.class),
+                            entry("split", SplitCommand.class),
+                            entry("make-model", MakeModelCommand.class))),
+            new Group(
+                    "Files and torrents",
+                    List.of(
+                            entry("fetch", FetchCommand.class),
+                            entry("seed", SeedCommand.class),
+                            entry("push", PushCommand.class),
+                            entry("torrent", TorrentCommand.class),
+                            entry("verify-file", VerifyFileCommand.class))),
+            new Group(
+                    "Roles, run apart from profiles",
+                    List.of(
+                            entry("rendezvous", RoleCommand.Rendezvous.class),
+                            entry("node", RoleCommand.Node.class),
+                            entry("coordinator", RoleCommand.Coordinator.class),
+                            entry("tracker", TrackerCommand.class))),
+            new Group(
+                    "Other",
+                    List.of(
+                            entry("completion", CompletionCommand.class),
+                            entry("rehearse", RehearseCommand.class),
+                            entry("rehearse-roles", RehearseRolesCommand.class))));
+
+    static final List<Map.Entry<String, Class<?>>> COMMANDS =
+            GROUPS.stream().flatMap(group -> group.commands().stream()).toList();
+
+    /** What users of other programs type, and the nearest command here. */
+    private static final Map<String, String> ELSEWHERE = Map.of(
+            "serve",
+            "up",
+            "start",
+            "up",
+            "run",
+            "chat",
+            "pull",
+            "up",
+            "list",
+            "ls",
+            "ps",
+            "status",
+            "stop",
+            "down",
+            "show",
+            "inspect",
+            "version",
+            "--version",
+            "help",
+            "--help");
 
     private static final String WELCOME = """
             Shoal lets ordinary machines share a language model. Type one of these:
@@ -143,7 +201,36 @@ final class ShoalCommand implements Runnable {
                 line.addSubcommand(command.getKey(), command.getValue());
             }
         }
+        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, _ -> "");
+        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, ShoalCommand::commandList);
         return line;
+    }
+
+    private static String commandList(CommandLine.Help help) {
+        var text = new StringBuilder();
+        for (Group group : GROUPS) {
+            var commands = new LinkedHashMap<String, CommandLine.Help>();
+            group.commands().stream()
+                    .map(Map.Entry::getKey)
+                    .filter(help.subcommands()::containsKey)
+                    .forEach(name -> commands.put(name, help.subcommands().get(name)));
+            if (!commands.isEmpty()) {
+                text.append(help.createHeading("%n" + group.title() + ":%n")).append(help.commandList(commands));
+            }
+        }
+        return text.toString();
+    }
+
+    /** A sentence, with a space before it, on what an unknown first word may mean; or an empty text. */
+    static String suggestion(String word) {
+        return ELSEWHERE.get(word) instanceof String nearest
+                ? " Did you mean " + nearest + "?"
+                : Suggestion.of(
+                        word,
+                        COMMANDS.stream()
+                                .map(Map.Entry::getKey)
+                                .filter(name -> !name.startsWith("rehearse"))
+                                .toList());
     }
 
     @Override

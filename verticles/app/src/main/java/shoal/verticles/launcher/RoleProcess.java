@@ -505,10 +505,10 @@ public final class RoleProcess {
         }
     }
 
-    /** A node hands over what it computes for others before it goes; a second signal ends that. */
+    /** A node hands over what it computes for others before it goes; a second signal ends that. The owner's coordinator, which would see to it, ends at the same time. */
     private void handOver(Running now) {
         if (host == null
-                || book != null && book.right() == Right.GUEST
+                || book != null && (book.right() == Right.GUEST || book.isOwner())
                 || inHaste
                 || profile.cluster().drainSeconds() == 0) {
             return;

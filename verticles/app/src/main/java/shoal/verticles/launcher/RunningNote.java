@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.store.StoreCatalog;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -52,7 +53,10 @@ public record RunningNote(
                     json.path("secret_file").isString()
                             ? json.path("secret_file").asString()
                             : null);
-            return ProcessHandle.of(note.pid()).filter(ProcessHandle::isAlive).map(_ -> note);
+            // After a power cut the note is still there, and its number may be another program's.
+            boolean runs = ProcessHandle.of(note.pid()).isPresent()
+                    && !StoreCatalog.open(store, store).openIn().isEmpty();
+            return runs ? Optional.of(note) : Optional.empty();
         } catch (JacksonException | MalformedException | IllegalArgumentException damaged) {
             return Optional.empty();
         }

@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -13,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.config.Profile;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
@@ -76,6 +78,23 @@ public final class HomeNetwork {
         } catch (IOException noMulticast) {
             LOG.warn("shoal join will not list this swarm: {}", noMulticast.getMessage());
         }
+    }
+
+    /** Waits until the machine has an address in a network, or the one that it is told to listen on. A service may start before it has. */
+    public static void await(MachineSettings settings, Duration timeout) throws IOException, InterruptedException {
+        long until = System.nanoTime() + timeout.toNanos();
+        for (boolean isFirst = true; !isUp(settings.profile()) && System.nanoTime() - until < 0; isFirst = false) {
+            if (isFirst) {
+                System.out.println("waiting for the network");
+            }
+            Thread.sleep(Duration.ofMillis(500));
+        }
+    }
+
+    private static boolean isUp(Profile profile) throws IOException {
+        InetAddress own = InetAddress.getByName(new OwnAddresses(profile).local());
+        return profile.quic().isLoopback()
+                || !own.isLoopbackAddress() && NetworkInterface.getByInetAddress(own) != null;
     }
 
     /** Listens for a few seconds. */

@@ -3,6 +3,7 @@ package shoal.verticles.swarm;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ public final class MemberMachine implements AutoCloseable {
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineRoles roles;
+    private final CompletableFuture<Boolean> started = new CompletableFuture<>();
     private final Departure departure = new Departure();
     private volatile @Nullable RoleProcess nodeProcess;
     /** All of the charter that the running coordinators were started with. */
@@ -43,17 +45,17 @@ public final class MemberMachine implements AutoCloseable {
         Profile shared = settings.profile();
         boolean reachable =
                 book.roster().member(book.machine()).filter(Member::reachable).isPresent();
-        RoleProcess started = roles.startNode(
+        RoleProcess process = roles.startNode(
                 reader -> reader.option("the roster", "bootstrap", bootstraps(Stream.of(book.owner())))
                         .set("relay.serve="
                                 + Objects.requireNonNullElse(shared.relay().serve(), reachable))
                         .set("cluster.drainSeconds=" + shared.cluster().drainSeconds()),
                 listener);
-        nodeProcess = started;
-        RoleProcess.Running node = started.running();
-        String page = MachineRoles.page(started);
+        nodeProcess = process;
+        RoleProcess.Running node = process.running();
+        String page = MachineRoles.page(process);
         node.deploy(new ModelMirror(node.peers(), node.bus(), book, mirrored));
-        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure));
+        node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure, started));
         return page;
     }
 
@@ -113,6 +115,11 @@ public final class MemberMachine implements AutoCloseable {
                         .option("the roster", "bootstrap", bootstraps(Stream.of(book.owner(), book.machine())));
             });
         }
+    }
+
+    /** Lets the command go on that has started this machine in the background. */
+    public void hasToldItsStart() {
+        started.complete(true);
     }
 
     @Override

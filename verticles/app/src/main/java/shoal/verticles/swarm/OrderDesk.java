@@ -3,9 +3,12 @@ package shoal.verticles.swarm;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.wire.Right;
@@ -31,8 +34,12 @@ final class OrderDesk extends VerticleBase {
     private final SwarmBook book;
     private final SwarmView view;
     private final Departure departure;
+    private final CompletionStage<?> started;
 
-    OrderDesk(RoleProcess.Running node, SwarmBook book, SwarmView view, Departure departure) {
+    /** @param started completes once the console has said how the start went */
+    OrderDesk(
+            RoleProcess.Running node, SwarmBook book, SwarmView view, Departure departure, CompletionStage<?> started) {
+        this.started = started;
         this.node = node;
         this.book = book;
         this.view = view;
@@ -52,6 +59,9 @@ final class OrderDesk extends VerticleBase {
         ObjectNode answer = JsonMapper.shared().createObjectNode();
         return switch (order.path("order").asString("")) {
             case "status" -> view.status();
+            case "page" ->
+                Future.succeededFuture(answer.put("page", view.page()).put("key_file", keyFile()));
+            case "started" -> Future.fromCompletionStage(started, context).map(answer);
             case "invite" -> vertx.executeBlocking(() -> invite(order, answer));
             case "withdraw" ->
                 vertx.executeBlocking(() -> {
@@ -73,6 +83,11 @@ final class OrderDesk extends VerticleBase {
                 Future.failedFuture(
                         "the running Shoal does not know this order. Start it again, so that both are of one version.");
         };
+    }
+
+    private @Nullable String keyFile() {
+        String file = node.profile().api().keyFile();
+        return file == null ? null : Path.of(file).toAbsolutePath().toString();
     }
 
     private ObjectNode invite(JsonNode order, ObjectNode answer) throws IOException {

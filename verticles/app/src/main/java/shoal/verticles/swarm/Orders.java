@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
@@ -41,6 +42,13 @@ public final class Orders implements AutoCloseable {
 
     public static boolean isRunning(Path store) throws IOException {
         return RunningNote.read(store.resolve("node")).isPresent();
+    }
+
+    /** The process that has the store open, also while it starts. */
+    public static Optional<ProcessHandle> process(Path store) throws IOException {
+        Optional<RunningNote> note = RunningNote.read(store.resolve("node"));
+        return (note.isPresent() ? note : RunningNote.read(store.resolve("rendezvous")))
+                .flatMap(found -> ProcessHandle.of(found.pid()));
     }
 
     public static ObjectNode order(String name) {

@@ -49,6 +49,7 @@ public final class OwnerMachine implements AutoCloseable {
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineRoles roles;
+    private final CompletableFuture<Boolean> started = new CompletableFuture<>();
     private final BiConsumer<Path, Metainfo> restore;
     private CompletableFuture<String> router = CompletableFuture.completedFuture("");
     private @Nullable RoleProcess rendezvous;
@@ -88,9 +89,11 @@ public final class OwnerMachine implements AutoCloseable {
                         coming.stream().map(file -> file.link().toMagnet()),
                         settings.profile().torrent().links().stream())
                 .toList();
+        int drainSeconds = settings.profile().cluster().drainSeconds();
         RoleProcess.Running node = roles.startNode(
-                        reader ->
-                                reader.option("MODEL", "store.lookIn", lookIn).option("MODEL", "torrent.links", links),
+                        reader -> reader.option("MODEL", "store.lookIn", lookIn)
+                                .option("MODEL", "torrent.links", links)
+                                .set("cluster.drainSeconds=" + drainSeconds),
                         this::restoreDamaged)
                 .running();
         nodeStore = node.store();
@@ -121,7 +124,7 @@ public final class OwnerMachine implements AutoCloseable {
             node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
         }
         view = new SwarmView(node, book, page());
-        node.deploy(new OrderDesk(node, book, view, new Departure()));
+        node.deploy(new OrderDesk(node, book, view, new Departure(), started));
     }
 
     private void startRendezvous(Path seeds, boolean mapsPort) throws IOException, InterruptedException {
@@ -272,6 +275,11 @@ public final class OwnerMachine implements AutoCloseable {
         while (true) {
             roles.awaitChange();
         }
+    }
+
+    /** Lets the command go on that has started this machine in the background. */
+    public void hasToldItsStart() {
+        started.complete(true);
     }
 
     @Override

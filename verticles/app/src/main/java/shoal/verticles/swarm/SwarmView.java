@@ -41,6 +41,11 @@ public final class SwarmView {
         loop = peers.vertx().getOrCreateContext();
     }
 
+    /** Null on a machine that may not ask. */
+    @Nullable String page() {
+        return page;
+    }
+
     /** The roster alone, which a machine knows also while nothing runs. */
     public static ObjectNode roster(SwarmBook book) {
         Roster roster = book.roster();

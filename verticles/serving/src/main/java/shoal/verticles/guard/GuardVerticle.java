@@ -158,7 +158,7 @@ public final class GuardVerticle extends VerticleBase {
         Promise<Boolean> promise = Promise.promise();
         handingOver = promise;
         List.copyOf(watchers.entrySet()).forEach(watcher -> answer(watcher.getKey(), watcher.getValue()));
-        long timer = vertx.setTimer(profile.cluster().drainSeconds() * 1000L, _ -> {
+        long timer = vertx.setTimer(Math.max(1, profile.cluster().drainSeconds() * 1000L), _ -> {
             if (promise.tryComplete(false)) {
                 LOG.warn(
                         "no other node took this node's work over within {} s",

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.files;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -41,11 +42,16 @@ public final class LsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         List<LibraryModel> others = withOthers ? new ModelLibraries(System.getenv()).models() : List.of();
-        StoreCatalog catalog = store.isAbsent()
-                ? StoreCatalog.absent(StoredModels.of(System.getenv()).root())
-                : store.catalog();
-        List<StoreCatalog.Item> items = catalog.items();
-        List<WebPart.Left> fromWeb = catalog.fromWeb();
+        List<StoreCatalog> catalogs = store.isAbsent()
+                ? List.of(StoreCatalog.absent(StoredModels.of(System.getenv()).root()))
+                : store.catalogs();
+        StoreCatalog catalog = catalogs.getFirst();
+        var items = new ArrayList<StoreCatalog.Item>();
+        var fromWeb = new ArrayList<WebPart.Left>();
+        for (StoreCatalog each : catalogs) {
+            items.addAll(each.items());
+            fromWeb.addAll(each.fromWeb());
+        }
         long own = items.stream()
                         .filter(item -> !item.elsewhere())
                         .mapToLong(StoreCatalog.Item::heldBytes)
@@ -96,13 +102,14 @@ public final class LsCommand implements Callable<Integer> {
         }
         System.out.printf(
                 Locale.ROOT,
-                "%d files, %,d bytes in %s%s%n",
+                "%d %s, %,d bytes in %s%s%n",
                 items.size() + fromWeb.size(),
+                items.size() + fromWeb.size() == 1 ? "file" : "files",
                 own,
                 catalog.root(),
                 catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
         var stores = new ArrayList<>(catalog.storesBelow());
-        stores.addAll(new StoredModels(catalog.root()).swarmStores());
+        stores.removeIf(_ -> Files.exists(catalog.root().resolve("swarm.json"))); // Those are its roles' own.
         for (Path below : stores) {
             System.out.println("another store lies below: shoal ls --store " + below);
         }

@@ -34,8 +34,8 @@ public final class PinCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        StoreCatalog catalog = store.catalog();
         for (String file : files) {
+            StoreCatalog catalog = store.catalogOf(file);
             StoreCatalog.Item item = catalog.find(file);
             catalog.pin(item, !off);
             if (json) {

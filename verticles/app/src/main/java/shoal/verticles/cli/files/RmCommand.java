@@ -37,8 +37,8 @@ public final class RmCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        StoreCatalog catalog = store.catalog();
         for (String file : files) {
+            StoreCatalog catalog = store.catalogOf(file);
             WebPart.Left left = catalog.findFromWeb(file);
             if (left != null) {
                 catalog.remove(left);

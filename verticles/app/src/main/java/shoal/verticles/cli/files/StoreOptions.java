@@ -3,6 +3,8 @@ package shoal.verticles.cli.files;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.DefaultStore;
@@ -28,7 +30,27 @@ final class StoreOptions {
                 && !Files.exists(StoredModels.of(System.getenv()).root());
     }
 
-    StoreCatalog catalog() throws IOException {
+    /** The store, and those of the {@code up} and {@code join} in it. */
+    List<StoreCatalog> catalogs() throws IOException {
+        var all = new ArrayList<>(List.of(catalog()));
+        for (Path node : new StoredModels(all.getFirst().root()).swarmStores()) {
+            all.add(StoreCatalog.open(node, node.resolve("shards")));
+        }
+        return all;
+    }
+
+    /** The first of {@link #catalogs} that has such a file; the store itself if none has. */
+    StoreCatalog catalogOf(String file) throws IOException {
+        List<StoreCatalog> all = catalogs();
+        for (StoreCatalog each : all) {
+            if (each.findFromWeb(file) != null || each.items().stream().anyMatch(item -> item.isCalled(file))) {
+                return each;
+            }
+        }
+        return all.getFirst();
+    }
+
+    private StoreCatalog catalog() throws IOException {
         var reader = new ProfileReader();
         if (config != null) {
             reader.file(config);

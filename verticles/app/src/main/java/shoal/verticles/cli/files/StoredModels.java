@@ -40,8 +40,10 @@ record StoredModels(Path root) {
 
     /** Returns the stores of the nodes that {@code up} and {@code join} run. */
     List<Path> swarmStores() {
-        return Stream.of("up", "join")
-                .map(swarm -> root.resolve(swarm).resolve("node"))
+        return Stream.concat(
+                        Stream.of(root).filter(own -> Files.exists(own.resolve("swarm.json"))),
+                        Stream.of("up", "join").map(root::resolve))
+                .map(swarm -> swarm.resolve("node"))
                 .filter(Files::isDirectory)
                 .toList();
     }

@@ -10,8 +10,10 @@ import java.net.http.HttpTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.TextFile;
+import shoal.verticles.swarm.Orders;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -25,7 +27,7 @@ public final class CoordinatorHttp {
     @Option(
             names = "--at",
             paramLabel = "URL",
-            description = "The coordinator's HTTP address, such as http://127.0.0.1:8080.")
+            description = "The address of a swarm's page (default: this machine's).")
     private @Nullable String at;
 
     @Option(
@@ -34,7 +36,26 @@ public final class CoordinatorHttp {
             description = "A file with the key that api.keyFile asks for.")
     private @Nullable Path keyFile;
 
+    @Mixin
+    private final SwarmStoreOption store = new SwarmStoreOption();
+
     boolean isNamed() {
+        return at != null;
+    }
+
+    /** Takes the address and the key of the machine that runs here, unless an address is named. Returns whether there is an address now. */
+    boolean isNamedOrRuns() throws IOException {
+        if (at == null && store.findIfAny().orElse(null) instanceof MachineStore machine) {
+            JsonNode told = machine.give(Orders.order("page"));
+            if (!told.path("page").isString()) {
+                throw new IOException("this machine may not ask \"" + machine.swarmName() + "\". Run this on "
+                        + machine.book().roster().owner().name() + ".");
+            }
+            at = told.path("page").asString();
+            keyFile = keyFile == null && told.path("key_file").isString()
+                    ? Path.of(told.path("key_file").asString())
+                    : keyFile;
+        }
         return at != null;
     }
 
@@ -53,6 +74,7 @@ public final class CoordinatorHttp {
     }
 
     private JsonNode send(String path, HttpRequest.Builder request) throws IOException, InterruptedException {
+        isNamedOrRuns();
         URI base = base();
         Path key = keyFile;
         if (key != null) {

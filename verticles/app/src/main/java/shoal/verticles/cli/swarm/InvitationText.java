@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
+import shoal.codec.member.Charter;
 import shoal.codec.member.Invitation;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
@@ -14,6 +15,7 @@ import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
+import shoal.verticles.cli.common.TerminalSize;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -22,17 +24,39 @@ import tools.jackson.databind.node.ObjectNode;
 final class InvitationText {
     private static final String ROW = "%-8s  %-19s  %-5s  %-11s  %s";
 
+    /** What the start has printed above the invitation. */
+    private static final int START_ROWS = 10;
+
     private InvitationText() {}
 
-    /** The code goes to standard output, and never through a logger. What its holder sees goes to {@code notes}. */
-    static void print(String code, String terms, PrintStream notes, String sees) {
-        boolean draws = StatusText.isTerminal();
-        System.out.println(
-                "others join with:  shoal join " + code + "    (" + terms + (draws ? "; QR code below)" : ")"));
-        notes.println(sees);
-        if (draws) {
-            Terminal.control(System.out, TerminalQr.render(code));
+    /**
+     * The code goes to standard output, and never through a logger. What its holder sees goes to {@code notes}.
+     *
+     * @param keptRows how many rows must stay in sight beside the QR code, which is otherwise left out; negative to draw it anyway
+     */
+    static void print(String code, String terms, PrintStream notes, String sees, int keptRows) {
+        if (!TerminalSize.isTerminal() && keptRows >= 0) {
+            System.out.println("others join with:  shoal join " + code + "    (" + terms + ")");
+            notes.println(sees);
+            return;
         }
+        TerminalSize size = TerminalSize.now();
+        String qr = TerminalQr.render(code);
+        String text = size.wrap(sees + "\nothers join with this (" + terms + "):") + "\n";
+        if (keptRows < 0 || (qr + text).lines().count() + keptRows + 1 <= size.rows()) {
+            Terminal.control(System.out, qr);
+        }
+        System.out.println(text + "shoal join " + code);
+    }
+
+    /** The invitation that {@code up} ends its start with. */
+    static void printFirst(String code, Charter charter) {
+        print(
+                code,
+                "24 hours; shoal invite makes more, with a QR code",
+                System.out,
+                sees(Right.COMPUTE, true, charter.isPrivate()),
+                START_ROWS);
     }
 
     /** What an invitation's holder can learn of other people's text. */

@@ -77,6 +77,9 @@ public final class InviteCommand implements Callable<Integer> {
                     "Its holder never stands by or coordinates, which would show it all text. It cannot replace this machine then.")
     private boolean withoutStandby;
 
+    @Option(names = "--qr", description = "Draw the QR code also where the terminal seems too small for it.")
+    private boolean qr;
+
     @Option(names = "--list", description = "List the open invitations, and those by which the members came.")
     private boolean list;
 
@@ -144,7 +147,8 @@ public final class InviteCommand implements Callable<Integer> {
                     InvitationText.sees(
                             Right.valueOf(right.name()),
                             !withoutStandby,
-                            found.book().roster().charter().isPrivate()));
+                            found.book().roster().charter().isPrivate()),
+                    qr ? -1 : 1);
         }
     }
 

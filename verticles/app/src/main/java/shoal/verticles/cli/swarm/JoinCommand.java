@@ -19,6 +19,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.MalformedException;
 import shoal.codec.member.InvitationCode;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.lan.NearbySwarms;
@@ -78,13 +79,23 @@ public final class JoinCommand implements Callable<Integer> {
             throw new ProfileException("shards are put together into a file. Name it with --out FILE.");
         }
         InvitationCode code = words.isEmpty() ? null : parse(typed);
+        if (!machineOptions.begin(MachineStore.MEMBER)) {
+            return CommandLine.ExitCode.OK;
+        }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
         if (Orders.isRunning(settings.store())) {
-            throw new ProfileException(
-                    "another shoal join or shoal up uses " + settings.store() + ". End it, or pass --store DIR.");
+            throw new ProfileException("another shoal join or shoal up uses " + settings.store()
+                    + ". End it with shoal down, or pass --store DIR.");
         }
         MachineOptions.quiet();
-        return run(settings, membership(code, settings));
+        SwarmBook book = membership(code, settings);
+        machineOptions.note().ifPresent(System.out::println);
+        if (machineOptions.isBackground()) {
+            return machineOptions.startInBackground(settings, book, false)
+                    ? CommandLine.ExitCode.OK
+                    : ExitCodes.FAILURE;
+        }
+        return run(settings, book);
     }
 
     private static InvitationCode parse(String typed) {
@@ -159,6 +170,7 @@ public final class JoinCommand implements Callable<Integer> {
                 machine.onPipeline(waitsFor -> console.say(
                         waitsFor.isEmpty() ? "ready, and this machine coordinates" : ErrorLine.printable(waitsFor)));
                 console.begin(page);
+                machine.hasToldItsStart();
                 if (!machine.run()) {
                     throw new IOException("the owner of \"" + name
                             + "\" has removed this machine. It can join again with a new invitation.");

@@ -6,8 +6,11 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -15,8 +18,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 import shoal.verticles.cli.common.ConsoleLog;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.model.MemoryOptions;
 import shoal.verticles.config.DefaultStore;
@@ -26,7 +33,10 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.launcher.Signals;
 import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.service.MachineLog;
+import shoal.verticles.swarm.HomeNetwork;
 import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.SavedSettings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -40,7 +50,37 @@ final class MachineOptions {
     static final String HOLD_EXPERTS_HELP =
             "compute.holdExperts: which experts of each layer this machine keeps for others, such as 0-3, even or all.";
 
+    /** The options that the store does not remember, and that a machine in the background must be given. */
+    static final List<String> FOR_ONE_RUN = List.of(
+            "--port",
+            "--listen-addr",
+            "--advertise-addr",
+            "--hold-experts",
+            "--expert-bytes",
+            "--public",
+            "--set",
+            "--no-port-mapping",
+            "--tracker");
+
     private static final int API_PORTS_TRIED = 20;
+
+    /** After so long a machine without a network starts anyway, and serves its own user. */
+    private static final Duration NETWORK_TIMEOUT = Duration.ofSeconds(30);
+
+    @Spec(Spec.Target.MIXEE)
+    @SuppressWarnings("NullAway.Init")
+    private CommandSpec spec;
+
+    @Option(
+            names = {"-d", "--background"},
+            description = "Go on in the background once it has started. shoal down ends it.")
+    private boolean background;
+
+    @Option(
+            names = Background.UNATTENDED,
+            hidden = true,
+            description = "Run as a service does: print to the log, and wait for the network.")
+    private boolean unattended;
 
     @Option(
             names = "--port",
@@ -106,7 +146,8 @@ final class MachineOptions {
      * @param command that starts the machine
      * @param remembered the command's own keys that are
      */
-    MachineSettings settings(String command, Map<String, JsonNode> remembered) throws IOException {
+    MachineSettings settings(String command, Map<String, JsonNode> remembered)
+            throws IOException, InterruptedException {
         Path folder = MachineStore.of(store, command);
         if (SwarmBook.open(MachineStore.root(store)).isEmpty()) {
             SavedSettings.adopt(MachineStore.root(store), folder);
@@ -119,6 +160,9 @@ final class MachineOptions {
         };
         var checked = new MachineSettings(folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
         checked.checkKeys();
+        if (unattended) {
+            HomeNetwork.await(checked, NETWORK_TIMEOUT);
+        }
         checked.check();
         int free = freeApiPort(checked.profile().api(), saved.values().containsKey("api.port"));
         if (!saved.equals(before)) {
@@ -129,6 +173,62 @@ final class MachineOptions {
                 checked.software(),
                 checked.machineName(),
                 keys.andThen(reader -> reader.option("--port", "api.port", free)));
+    }
+
+    boolean isBackground() {
+        return background;
+    }
+
+    boolean isUnattended() {
+        return unattended;
+    }
+
+    /**
+     * Turns the standard streams of a machine without a terminal to its log.
+     *
+     * @return false if there is nothing to run, which a service must not try again
+     */
+    boolean begin(String command) throws IOException {
+        if (!unattended) {
+            return true;
+        }
+        Path folder = MachineStore.of(store, command);
+        System.setOut(Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8));
+        System.setErr(Terminal.escaping(new MachineLog(folder), StandardCharsets.UTF_8));
+        Signals.on("HUP", () -> {}); // The terminal from which it was started may close.
+        String obstacle = SwarmBook.open(folder).isEmpty()
+                ? "this machine is in no swarm any more. Start one with shoal up MODEL, or shoal join."
+                : Orders.process(folder).isPresent() ? "it runs already." : null;
+        if (obstacle != null) {
+            System.err.println("shoal: " + obstacle);
+        }
+        return obstacle == null;
+    }
+
+    static boolean holdsForOneRun(OptionSpec option) {
+        return FOR_ONE_RUN.contains(option.longestName());
+    }
+
+    /**
+     * Starts the machine of a prepared store in the background, and returns whether it runs.
+     *
+     * @param agreedToPublic whether the user has answered the question for --public with yes
+     */
+    boolean startInBackground(MachineSettings settings, SwarmBook book, boolean agreedToPublic)
+            throws IOException, InterruptedException {
+        var words = new ArrayList<String>();
+        for (OptionSpec option : spec.commandLine().getParseResult().matchedOptionsSet()) {
+            if (holdsForOneRun(option)) {
+                option.originalStringValues().forEach(value -> words.add(option.longestName() + "=" + value));
+            }
+        }
+        if (!isPublic && agreedToPublic) {
+            words.add("--public");
+        }
+        if (System.getProperty(ConsoleLog.LEVEL_SET) instanceof String level) {
+            words.add("--log-level=" + level);
+        }
+        return new Background(new MachineStore(settings.store(), book)).start(words);
     }
 
     private SavedSettings remembering(SavedSettings before, Map<String, JsonNode> remembered) {
@@ -146,7 +246,7 @@ final class MachineOptions {
 
     /** A line for the user if a setting will be gone at the next start. */
     Optional<String> note() {
-        return assignments.isEmpty()
+        return assignments.isEmpty() || unattended
                 ? Optional.empty()
                 : Optional.of("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
     }

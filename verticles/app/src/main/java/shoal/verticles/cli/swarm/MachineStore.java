@@ -74,12 +74,16 @@ record MachineStore(Path path, SwarmBook book) {
         return Orders.isRunning(path);
     }
 
-    /** @throws IOException if nothing runs there */
-    Orders orders() throws IOException {
+    void requireRunning() throws IOException {
         if (!isRunning()) {
             throw new IOException(
                     "\"" + swarmName() + "\" does not run on this machine. Start it with: shoal " + command());
         }
+    }
+
+    /** @throws IOException if nothing runs there */
+    Orders orders() throws IOException {
+        requireRunning();
         return new Orders(path, "shoal " + Version.number());
     }
 

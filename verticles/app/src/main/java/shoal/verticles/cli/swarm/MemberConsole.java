@@ -15,6 +15,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.membership.SwarmBook;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
@@ -26,7 +27,7 @@ final class MemberConsole {
     private static final Duration LOGGED_INTERVAL = Duration.ofSeconds(10);
 
     private final SwarmBook book;
-    private final boolean redraws = StatusText.isTerminal();
+    private final boolean redraws = TerminalSize.isTerminal();
     private final Map<Integer, LayerRange> layers = new HashMap<>();
     private final CountDownLatch heard = new CountDownLatch(1);
     private String state = "";
@@ -88,11 +89,12 @@ final class MemberConsole {
         }
         synchronized (this) {
             begun = true;
-            System.out.println("joined \"" + book.roster().charter().name() + "\": "
+            String joined = "joined \"" + book.roster().charter().name() + "\": "
                     + (state.isEmpty()
                             ? "this machine " + StatusText.duty(book.roster(), book.machine(), book.right())
                             : state)
-                    + (page == null ? "" : "      page and API  " + page));
+                    + (page == null ? "" : (redraws ? "\n" : "      ") + "page and API  " + page);
+            System.out.println(TerminalSize.now().wrap(joined));
         }
     }
 

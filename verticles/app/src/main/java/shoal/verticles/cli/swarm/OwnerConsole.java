@@ -18,6 +18,7 @@ import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.client.Blocking;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
@@ -39,6 +40,7 @@ final class OwnerConsole {
     private final OwnerMachine machine;
     private final SwarmBook book;
     private final SwarmView view;
+    private final StatusLine out;
     private final boolean invites;
     private final Semaphore news = new Semaphore(0);
     private final Map<String, String> said = new HashMap<>();
@@ -46,10 +48,12 @@ final class OwnerConsole {
     private final Set<String> arrived = new HashSet<>();
     private long nextArrivalNanos = System.nanoTime();
     private Roster roster;
-    private boolean saidPage;
-    private boolean waitsForMachines;
 
-    OwnerConsole(OwnerMachine machine, SwarmBook book, boolean invites) {
+    private boolean waitsForMachines;
+    private boolean hasStarted;
+
+    OwnerConsole(OwnerMachine machine, SwarmBook book, StatusLine out, boolean invites) {
+        this.out = out;
         this.machine = machine;
         this.book = book;
         this.invites = invites;
@@ -77,21 +81,24 @@ final class OwnerConsole {
                 && machine.arriving().isEmpty()) {
             news.tryAcquire(POLL.toMillis(), TimeUnit.MILLISECONDS);
         }
-        tellPage(machine.arriving().isEmpty() ? "still starting" : "the model arrives");
-        System.out.println(
+        if (said.isEmpty()) {
+            out.println(machine.arriving().isEmpty() ? "still starting" : "the model arrives");
+        }
+        out.show("asking the router");
+        tellReach(ErrorLine.printable(machine.router())); // The invitation names the port that it opens.
+        out.show("");
+        hasStarted = true;
+        out.println(
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
-        String router = ErrorLine.printable(machine.router()); // The invitation names the port that it opens.
+        out.println("page and API  " + machine.page());
         if (invites) {
-            InvitationText.print(
+            InvitationText.printFirst(
                     new SwarmOwner(book)
                             .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
                             .text(),
-                    "24 hours, `shoal invite` makes another",
-                    System.out,
-                    InvitationText.sees(
-                            Right.COMPUTE, true, book.roster().charter().isPrivate()));
+                    book.roster().charter());
         }
-        tellReach(router);
+        machine.hasToldItsStart();
         while (true) {
             tellMembers();
             boolean whole = tellArrivals();
@@ -111,27 +118,27 @@ final class OwnerConsole {
             long here = machine.verifiedBytes(file);
             String name = ErrorLine.printable(file.name());
             if (here == file.size() && arrived.add(file.name())) {
-                System.out.println(name + " is whole here");
+                out.println(name + " is whole here");
             } else if (here < file.size() && due) {
-                System.out.println(name + " arrives: " + MemberConsole.amounts(here, file.size()));
+                out.println(name + " arrives: " + MemberConsole.amounts(here, file.size()));
             }
         }
         return arrived.size() == machine.arriving().size();
     }
 
     private void tellReach(String router) {
-        machine.relayTroubles().forEach(trouble -> System.out.println(ErrorLine.printable(trouble)));
+        machine.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
         Charter charter = book.roster().charter();
         if (charter.relays().isEmpty()
                 && charter.addresses().stream()
                         .allMatch(address -> address.host().startsWith("127."))) {
-            System.out.println("Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
+            out.println("Only this machine can join, since the swarm listens on " + machine.bootstrap() + ".");
         } else if (charter.addresses().stream().anyMatch(Reach::isPublic)) {
             if (!router.isEmpty()) {
-                System.out.println("Other homes can join: " + router + ".");
+                out.println("Other homes can join: " + router + ".");
             }
         } else if (charter.relays().isEmpty()) {
-            System.out.println("Only this network can join" + (router.isEmpty() ? "" : " (" + router + ")")
+            out.println("Only this network can join" + (router.isEmpty() ? "" : " (" + router + ")")
                     + ". For other homes add --relay HOST, any shoal rendezvous that all can reach.");
         }
     }
@@ -149,27 +156,17 @@ final class OwnerConsole {
             waitsForMachines |= model.path("waits_for_nodes").asBoolean(false);
             if (isReady) {
                 ready++;
+            } else if (!hasStarted) {
+                out.show("loading " + name);
             }
             if ((isReady || troubles || waitsForMachines) && !state.equals(said.put(name, state))) {
                 String line = (roster.charter().models().size() > 1 ? name + " is " : "")
                         + state
                         + (isReady ? speed(name) : "");
-                if (!tellPage(ErrorLine.printable(line))) {
-                    System.out.println(ErrorLine.printable(line));
-                }
+                out.println(ErrorLine.printable(line));
             }
         }
         return ready >= roster.charter().models().size();
-    }
-
-    /** Prints the line with the page's address behind it, unless that was said. */
-    private boolean tellPage(String line) {
-        if (saidPage) {
-            return false;
-        }
-        saidPage = true;
-        System.out.println(line + "      page and API  " + machine.page());
-        return true;
     }
 
     private String stages(JsonNode model) {
@@ -192,12 +189,12 @@ final class OwnerConsole {
 
     /** Only a model's first line has it, because a later measurement would compete with the users' requests. */
     private String speed(String model) {
-        return !measured.add(model)
-                ? ""
-                : machine.measure(model).stream()
-                        .mapToObj(rate ->
-                                String.format(Locale.ROOT, rate < 10 ? ": %.1f tokens/s" : ": %.0f tokens/s", rate))
-                        .collect(Collectors.joining());
+        if (!measured.add(model)) {
+            return "";
+        }
+        return machine.measure(model).stream()
+                .mapToObj(rate -> String.format(Locale.ROOT, rate < 10 ? ": %.1f tokens/s" : ": %.0f tokens/s", rate))
+                .collect(Collectors.joining());
     }
 
     private void tellMembers() {
@@ -205,11 +202,11 @@ final class OwnerConsole {
         roster = book.roster();
         before.members().stream()
                 .filter(member -> roster.member(member.id()).isEmpty())
-                .forEach(member -> System.out.println(member.name() + " is no longer a member"));
+                .forEach(member -> out.println(member.name() + " is no longer a member"));
         for (Member member : roster.members()) {
             Optional<Right> earlier = before.member(member.id()).map(Member::right);
             if (!earlier.equals(Optional.of(member.right()))) {
-                System.out.println(member.name()
+                out.println(member.name()
                         + (earlier.isEmpty() ? " joined: it " : " now ")
                         + StatusText.duty(book.roster(), member.id(), member.right()));
             }

@@ -33,7 +33,7 @@ import tools.jackson.databind.json.JsonMapper;
         name = "plan",
         description =
                 "Show the placement of layers, the expected time per token alone, by layers and together, and what each node adds: "
-                        + "for a running swarm (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
+                        + "for this machine's swarm, another (--at or --bootstrap), or for hypothetical machines (MODEL --nodes FILE).",
         mixinStandardHelpOptions = true)
 public final class PlanCommand implements Callable<Integer> {
     @Mixin
@@ -85,7 +85,7 @@ public final class PlanCommand implements Callable<Integer> {
                     "--context and --cache-type go with MODEL --nodes FILE; a running swarm plans by its coordinator's compute.contextLength and compute.cache.");
         }
         List<JsonNode> plans;
-        if (door.isNamed() && bootstrap.isEmpty() && !imagined) {
+        if (bootstrap.isEmpty() && !imagined && door.isNamedOrRuns()) {
             plans = List.of(door.get(wish == null ? "plan" : "plan?sequences=" + wish));
         } else if (!door.isNamed() && !bootstrap.isEmpty() && !imagined) {
             plans = ofSwarm(wish);

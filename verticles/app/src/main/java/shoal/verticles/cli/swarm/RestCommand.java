@@ -11,12 +11,15 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.client.OwnerClient;
+import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.membership.SwarmBook;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Pauses a node because the machine's owner needs it, or resumes it. */
@@ -29,7 +32,7 @@ public abstract class RestCommand implements Callable<Integer> {
     @Option(
             names = "--store",
             paramLabel = "DIR",
-            description = "The node's store.directory: the node that has it open is meant; else the default store.")
+            description = "The store of up, join or a node. Default: " + DefaultStore.HELP)
     private @Nullable Path store;
 
     @Option(
@@ -50,7 +53,15 @@ public abstract class RestCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path directory = directory();
+        MachineStore machine =
+                config == null && at == null && RunningNote.read(directory()).isEmpty()
+                        ? MachineStore.find(store, MachineStore.OWNER, MachineStore.MEMBER)
+                                .orElse(null)
+                        : null;
+        if (machine != null) {
+            requireRelief(machine);
+        }
+        Path directory = machine == null ? directory() : machine.path().resolve("node");
         RunningNote note = at == null ? running(directory) : null;
         Endpoint target = note == null ? Endpoint.parse(String.valueOf(at)) : note.quic();
         Path secret = secretFile;
@@ -65,6 +76,7 @@ public abstract class RestCommand implements Callable<Integer> {
                 identity,
                 secret == null ? null : ClusterSecret.read(secret),
                 "shoal " + Version.number());
+        String who = machine == null ? "The node at " + target : machine.book().name();
         if (json) {
             var line = new LinkedHashMap<String, Object>();
             line.put("node", target.toString());
@@ -72,17 +84,29 @@ public abstract class RestCommand implements Callable<Integer> {
             line.put("handed_over", answer.relieved());
             System.out.println(JsonMapper.shared().writeValueAsString(line));
         } else if (!rest) {
-            System.out.println("The node at " + target + " takes work again.");
+            System.out.println(who + " takes work again.");
         } else if (answer.relieved()) {
-            System.out.println("The node at " + target + " rests: others have its work, its files stay.");
+            System.out.println(who + " rests: others have its work, its files stay.");
         }
         if (rest && !answer.relieved()) {
             System.err.println(
-                    "shoal: the node at " + target
+                    "shoal: " + (machine == null ? "the node at " + target : who)
                             + " takes no new work, but no other node took its layers over within cluster.drainSeconds. Start another node, or wait and ask again.");
             return CommandLine.ExitCode.SOFTWARE;
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private void requireRelief(MachineStore machine) throws IOException {
+        machine.requireRunning();
+        SwarmBook book = machine.book();
+        if (rest
+                && book.roster().members().stream()
+                        .noneMatch(other -> !other.id().equals(book.machine())
+                                && other.right().includes(Right.COMPUTE))) {
+            throw new IOException("no other machine of \"" + machine.swarmName()
+                    + "\" computes, so none can take this one's work. To end it: shoal down");
+        }
     }
 
     private Path directory() {
@@ -110,7 +134,7 @@ public abstract class RestCommand implements Callable<Integer> {
     /** {@code shoal pause} */
     @Command(
             name = "pause",
-            description = "Let the node on this machine rest: others take its work over, and it keeps its files.",
+            description = "Let this machine rest: others take its work over, and it keeps its files.",
             mixinStandardHelpOptions = true)
     public static final class Pause extends RestCommand {
         Pause() {
@@ -119,10 +143,7 @@ public abstract class RestCommand implements Callable<Integer> {
     }
 
     /** {@code shoal resume} */
-    @Command(
-            name = "resume",
-            description = "Let the node on this machine take work again.",
-            mixinStandardHelpOptions = true)
+    @Command(name = "resume", description = "Let this machine take work again.", mixinStandardHelpOptions = true)
     public static final class Resume extends RestCommand {
         Resume() {
             super(false);

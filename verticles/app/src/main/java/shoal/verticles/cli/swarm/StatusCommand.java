@@ -8,6 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.swarm.Orders;
 import tools.jackson.databind.JsonNode;
 
@@ -38,7 +39,7 @@ public final class StatusCommand implements Callable<Integer> {
                 JsonNode status = orders.give(Orders.order("status"));
                 String text = json ? status.toString() : StatusText.of(status);
                 if (!text.equals(shown)) {
-                    boolean redraws = watch && !json && StatusText.isTerminal();
+                    boolean redraws = watch && !json && TerminalSize.isTerminal();
                     Terminal.control(System.out, redraws ? "\u001b[H\u001b[2J" : shown.isEmpty() || json ? "" : "\n");
                     System.out.println(text);
                     shown = text;

@@ -26,10 +26,6 @@ import tools.jackson.databind.node.JsonNodeFactory;
 final class StatusText {
     private StatusText() {}
 
-    static boolean isTerminal() {
-        return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
-    }
-
     /** What a member does, to follow its name. */
     static String duty(Roster roster, NodeId machine, Right right) {
         return switch (right) {
@@ -164,14 +160,19 @@ final class StatusText {
 
     static String members(JsonNode status) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE")));
+        List<String> coordinating = status.path("models")
+                .valueStream()
+                .map(model -> model.at("/coordinator/name").asString(""))
+                .toList();
         for (JsonNode member : status.path("members")) {
+            String role = member.path("role").asString();
             String state = name(member).equals(status.path("machine").asString())
                     ? "this machine"
                     : !member.has("online") ? "unknown" : member.path("online").asBoolean() ? "online" : "offline";
             rows.add(List.of(
                     name(member),
                     member.path("id").asString().substring(0, 8),
-                    member.path("role").asString(),
+                    role.equals("standby") && coordinating.contains(name(member)) ? "coordinator" : role,
                     state));
         }
         return table(rows);

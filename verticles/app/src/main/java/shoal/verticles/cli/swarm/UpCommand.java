@@ -16,7 +16,10 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Member;
+import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.files.LinkAccess;
 import shoal.verticles.cli.files.ModelOrigins;
 import shoal.verticles.cli.files.Models;
@@ -28,6 +31,7 @@ import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmOwner;
 import shoal.verticles.swarm.MachineSettings;
+import shoal.verticles.swarm.Orders;
 import shoal.verticles.swarm.OwnerMachine;
 import tools.jackson.databind.JsonNode;
 
@@ -93,6 +97,9 @@ public final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        if (!machineOptions.begin(MachineStore.OWNER)) {
+            return CommandLine.ExitCode.OK;
+        }
         MachineSettings chosen =
                 machineOptions.settings(MachineStore.OWNER, remembered()).withTracker(tracker);
         List<Endpoint> named = namedRelays(chosen);
@@ -111,37 +118,68 @@ public final class UpCommand implements Callable<Integer> {
                 !staysPrivate);
         var models = new UpModels(
                 chosen, access, projectorOptions, chatTemplate == null ? null : TemplateFile.read(chatTemplate));
+        MachineSettings settings;
+        SwarmBook book;
         try (SeedLinks seeds =
                 names.isEmpty() ? models.again(earlier == null ? List.of() : earlier.models()) : models.named(names)) {
-            MachineSettings settings = access.isGranted() ? chosen.inPublic() : chosen;
+            settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet();
-            MachineOptions.endOnSignal(() -> System.err.println("\nThe swarm is kept: shoal up starts it again."));
+
             models.presets().keep();
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
-            SwarmBook book = before.isPresent()
+            book = before.isPresent()
                     ? SwarmBook.open(settings.store()).orElseThrow()
                     : SwarmBook.found(settings.store(), charter, settings.machineName());
             new SwarmOwner(book).amend(_ -> charter);
-            try (var machine = new OwnerMachine(settings, book, new ModelOrigins(System.getenv())::restore)) {
-                try {
-                    System.out.println("starting \"" + charter.name() + "\""
-                            + (charter.isPrivate() ? ", a private swarm" : "") + " …");
-                    machine.start(
-                            seeds.folder(),
-                            seeds.projectors(),
-                            models.presets().all(),
-                            seeds.arriving(),
-                            seeds::arrived,
-                            !withoutPortMapping);
-                    machine.tellTracker(line -> System.out.println(ErrorLine.printable(line)));
-                    new OwnerConsole(machine, book, !withoutInvitation).start();
-                    machine.run();
-                } finally {
-                    MachineOptions.silenceLog();
-                }
+            machineOptions.note().ifPresent(System.out::println);
+            if (!machineOptions.isBackground()) {
+                run(settings, book, seeds, models.presets());
+                return CommandLine.ExitCode.OK;
             }
         }
+        if (!machineOptions.startInBackground(settings, book, access.isGranted())) {
+            return ExitCodes.FAILURE;
+        }
+        if (!withoutInvitation) {
+            JsonNode invitation = new MachineStore(settings.store(), book)
+                    .give(Orders.order("invite")
+                            .put("right", Right.COMPUTE.name())
+                            .put("seconds", InviteCommand.VALID.toSeconds())
+                            .put("uses", InviteCommand.USES));
+            InvitationText.printFirst(
+                    invitation.path("code").asString(), book.roster().charter());
+        }
         return CommandLine.ExitCode.OK;
+    }
+
+    private void run(MachineSettings settings, SwarmBook book, SeedLinks seeds, UpPresets presets)
+            throws IOException, InterruptedException {
+        var out = new StatusLine();
+        MachineOptions.endOnSignal(() -> {
+            out.show("");
+            System.err.println("\nThe swarm is kept: shoal up starts it again.");
+        });
+        Charter charter = book.roster().charter();
+        out.println("starting \"" + charter.name() + "\"" + (charter.isPrivate() ? ", a private swarm" : "") + " …");
+        out.show("opening " + String.join(", ", charter.models()));
+        try (var machine = new OwnerMachine(settings, book, new ModelOrigins(System.getenv())::restore)) {
+            try {
+                machine.start(
+                        seeds.folder(),
+                        seeds.projectors(),
+                        presets.all(),
+                        seeds.arriving(),
+                        seeds::arrived,
+                        !withoutPortMapping);
+                machine.tellTracker(line -> out.println(ErrorLine.printable(line)));
+                // An invitation is a secret, and a log is none.
+                new OwnerConsole(machine, book, out, !withoutInvitation && !machineOptions.isUnattended()).start();
+                machine.run();
+            } finally {
+                out.show("");
+                MachineOptions.silenceLog();
+            }
+        }
     }
 
     private Map<String, JsonNode> remembered() {

@@ -30,7 +30,7 @@ import tools.jackson.databind.json.JsonMapper;
 @Command(
         name = "verify",
         description =
-                "Check an answer's receipt, or the evidence against a node. With --at, prove that every shard is seeded, "
+                "Check an answer's receipt, or the evidence against a node. Without a file, prove that every shard is seeded, "
                         + "found in the DHT, loaded, and took part in an answer. Exit code 1 if anything is not so.",
         mixinStandardHelpOptions = true)
 public final class VerifyCommand implements Callable<Integer> {
@@ -73,9 +73,9 @@ public final class VerifyCommand implements Callable<Integer> {
         if (model != null) {
             throw new IOException("--model goes with a FILE: shoal verify RECEIPT --model MODEL.");
         }
-        if (!door.isNamed()) {
+        if (!door.isNamedOrRuns()) {
             throw new IOException(
-                    "--at is missing: the coordinator's HTTP address, such as http://127.0.0.1:8080. Or name a receipt's file.");
+                    "no swarm runs here, and --at is missing: the address of its page, such as http://127.0.0.1:8080. Or name a receipt's file.");
         }
         var random = new SecureRandom();
         byte[] nonce = new byte[6];

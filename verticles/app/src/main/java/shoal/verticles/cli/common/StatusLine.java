@@ -1,0 +1,56 @@
+package shoal.verticles.cli.common;
+
+/** Prints lines that fit the terminal. Below them it shows what is awaited, and for how many seconds. Any thread may call it. */
+public final class StatusLine {
+    private static final String CLEAR = "\r\u001b[K";
+
+    private final TerminalSize size = TerminalSize.now();
+    private final long sinceNanos = System.nanoTime();
+    private String awaited = "";
+    private boolean ticks;
+
+    /** @param what is cut to one line, and made printable; empty to show nothing any more */
+    public synchronized void show(String what) {
+        if (!TerminalSize.isTerminal()) {
+            return;
+        }
+        awaited = ErrorLine.printable(what);
+        draw();
+        if (!ticks && !awaited.isEmpty()) {
+            ticks = true;
+            Thread.ofPlatform().daemon().name("status line").start(this::tick);
+        }
+    }
+
+    public synchronized void println(String text) {
+        if (!awaited.isEmpty()) {
+            Terminal.control(System.out, CLEAR);
+        }
+        System.out.println(size.wrap(text));
+        if (!awaited.isEmpty()) {
+            draw();
+        }
+    }
+
+    private synchronized void tick() {
+        try {
+            while (!awaited.isEmpty()) {
+                draw();
+                wait(500);
+            }
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        ticks = false;
+    }
+
+    /** The cursor stays at the line's beginning, so that a warning of the log takes its place. */
+    private void draw() {
+        String seconds = "  " + (System.nanoTime() - sinceNanos) / 1_000_000_000 + " s";
+        int room = Math.max(1, size.columns() - seconds.length() - 2);
+        String line = awaited.isEmpty()
+                ? ""
+                : (awaited.length() > room ? awaited.substring(0, room) + "…" : awaited) + seconds;
+        Terminal.control(System.out, CLEAR + line + "\r");
+    }
+}

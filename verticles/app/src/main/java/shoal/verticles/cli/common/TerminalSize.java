@@ -1,0 +1,48 @@
+package shoal.verticles.cli.common;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/** How much the terminal shows at once. */
+public record TerminalSize(int rows, int columns) {
+    private static final TerminalSize USUAL = new TerminalSize(24, 80);
+
+    public static boolean isTerminal() {
+        return System.console() != null && System.console().isTerminal() && !"dumb".equals(System.getenv("TERM"));
+    }
+
+    /** A file or a program takes lines of any length. */
+    public static TerminalSize now() {
+        if (!isTerminal()) {
+            return new TerminalSize(Integer.MAX_VALUE, Integer.MAX_VALUE);
+        }
+        try {
+            Process stty = new ProcessBuilder("stty", "size")
+                    .redirectInput(ProcessBuilder.Redirect.INHERIT)
+                    .redirectError(ProcessBuilder.Redirect.DISCARD)
+                    .start();
+            Matcher size = Pattern.compile("([1-9]\\d{0,4}) ([1-9]\\d{0,4})\\s*")
+                    .matcher(new String(stty.getInputStream().readAllBytes(), StandardCharsets.US_ASCII));
+            return size.matches()
+                    ? new TerminalSize(Integer.parseInt(size.group(1)), Integer.parseInt(size.group(2)))
+                    : USUAL;
+        } catch (IOException noStty) {
+            return USUAL;
+        }
+    }
+
+    /** Breaks lines at spaces, so that no address or word is cut. */
+    public String wrap(String text) {
+        return columns == Integer.MAX_VALUE
+                ? text
+                : text.lines()
+                        .map(line -> line.length() <= columns
+                                ? line
+                                : line.replaceAll("(.{1," + columns + "}(?<=\\S)|\\S+)(?: +|$)", "$1\n")
+                                        .stripTrailing())
+                        .collect(Collectors.joining("\n"));
+    }
+}

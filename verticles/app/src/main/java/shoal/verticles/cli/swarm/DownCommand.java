@@ -1,0 +1,52 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import shoal.verticles.cli.common.StatusLine;
+import shoal.verticles.swarm.Orders;
+
+/** Ends the machine, as Ctrl-C in its terminal would. */
+@Command(
+        name = "down",
+        description = "End Shoal on this machine. Its swarm and settings are kept.",
+        mixinStandardHelpOptions = true)
+public final class DownCommand implements Callable<Integer> {
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        MachineStore machine = store.find();
+        System.out.println(
+                "\"" + machine.swarmName() + "\" " + (end(machine) ? "runs here no more" : "did not run here")
+                        + ". Start it with: shoal " + machine.command() + " --background");
+        return CommandLine.ExitCode.OK;
+    }
+
+    /** Waits until others have taken the machine's layers over and it has ended. Returns whether it ran. */
+    static boolean end(MachineStore machine) throws IOException, InterruptedException {
+        ProcessHandle process = Orders.process(machine.path()).orElse(null);
+        if (process == null) {
+            return false;
+        }
+        if (!process.destroy()) {
+            throw new IOException("process " + process.pid() + " is another user's. Run shoal down as that user.");
+        }
+        var out = new StatusLine();
+        out.show("ending");
+        // A process whose parent never asks for its exit code counts as alive, but its store is free.
+        while (process.isAlive()
+                && Orders.process(machine.path()).filter(process::equals).isPresent()) {
+            Thread.sleep(50);
+        }
+        for (int i = 0; i < 60 && process.isAlive(); i++) {
+            Thread.sleep(50); // Its other roles and its ports follow.
+        }
+        out.show("");
+        return true;
+    }
+}

@@ -1,0 +1,121 @@
+package shoal.verticles.cli.swarm;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParseResult;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.config.ProfileException;
+import shoal.verticles.service.ServiceManager;
+
+/** Has the operating system start this machine's swarm by itself. */
+@Command(
+        name = "service",
+        description = "Have this machine start Shoal by itself, also after a reboot.",
+        mixinStandardHelpOptions = true,
+        customSynopsis = {
+            "shoal service install [--store DIR] [-- OPTION...]",
+            "       shoal service uninstall",
+            "       shoal service status"
+        })
+public final class ServiceCommand implements Callable<Integer> {
+    /** What {@code systemctl status} ends with for a unit that does not run. */
+    private static final int NOT_RUNNING = 3;
+
+    private enum Action {
+        INSTALL,
+        UNINSTALL,
+        STATUS
+    }
+
+    @Parameters(
+            index = "0",
+            arity = "0..1",
+            paramLabel = "ACTION",
+            description =
+                    "install, uninstall, or status (the default), which ends with 3 unless it is installed and runs.")
+    private Action action = Action.STATUS;
+
+    @Parameters(
+            index = "1..*",
+            paramLabel = "OPTION",
+            description =
+                    "Options of up or join for every start, such as --no-port-mapping. The settings of shoal config hold anyway.")
+    private List<String> options = List.of();
+
+    @Mixin
+    @SuppressWarnings("NullAway.Init")
+    private SwarmStoreOption store;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        if (action != Action.INSTALL && !options.isEmpty()) {
+            throw new ProfileException("only shoal service install takes options of up or join.");
+        }
+        ServiceManager manager = ServiceManager.ofSystem();
+        if (action == Action.INSTALL) {
+            return install(manager, store.find());
+        }
+        if (!manager.isInstalled()) {
+            System.out.println("No service is installed."
+                    + (action == Action.STATUS ? " Install one with: shoal service install" : ""));
+            return action == Action.STATUS ? NOT_RUNNING : CommandLine.ExitCode.OK;
+        }
+        MachineStore machine = store.findIfAny().orElse(null);
+        boolean isOfMachine = machine != null && manager.isInstalledFor(machine.path());
+        if (action == Action.UNINSTALL) {
+            if (machine != null && isOfMachine) {
+                DownCommand.end(machine);
+            }
+            manager.uninstall();
+            System.out.println("The service is removed. The swarm, its settings and its files are kept.");
+            return CommandLine.ExitCode.OK;
+        }
+        System.out.println("installed as " + manager.file());
+        if (machine == null || !isOfMachine) {
+            System.out.println("It is for another store, which that file names. Pass it with --store DIR.");
+            return NOT_RUNNING;
+        }
+        boolean runs = machine.isRunning();
+        System.out.println("\"" + machine.swarmName() + "\" "
+                + (runs
+                        ? "runs."
+                        : "does not run. shoal logs says why; start it with: shoal " + machine.command()
+                                + " --background"));
+        return runs ? CommandLine.ExitCode.OK : NOT_RUNNING;
+    }
+
+    private int install(ServiceManager manager, MachineStore machine) throws IOException, InterruptedException {
+        checkOptions(machine);
+        if (manager.isInstalled() && !manager.isInstalledFor(machine.path())) {
+            throw new IOException(
+                    manager.file() + " is there already, for another store. Remove it first: shoal service uninstall");
+        }
+        manager.requireUsable();
+        DownCommand.end(machine);
+        var background = new Background(machine);
+        System.out.println(
+                TerminalSize.now().wrap("The service is installed. " + manager.install(background.command(options))));
+        return background.awaitStart(() -> true) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
+    }
+
+    private void checkOptions(MachineStore machine) {
+        try {
+            ParseResult parsed = new CommandLine(machine.book().isOwner() ? new UpCommand() : new JoinCommand())
+                    .parseArgs(options.toArray(String[]::new));
+            if (!parsed.matchedPositionals().isEmpty()
+                    || !parsed.matchedOptions().stream().allMatch(MachineOptions::holdsForOneRun)) {
+                throw new ProfileException("a service starts the swarm as it was, and takes only these options: "
+                        + String.join(", ", MachineOptions.FOR_ONE_RUN) + ".");
+            }
+        } catch (CommandLine.ParameterException wrong) {
+            throw new ProfileException(ErrorLine.of(wrong) + " Try: shoal " + machine.command() + " --help");
+        }
+    }
+}

@@ -1,0 +1,64 @@
+package shoal.verticles.service;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** An agent of macOS (launchd.plist(5)). It is interactive, since launchd would otherwise throttle its processor and disk. */
+final class Launchd extends ServiceManager {
+    private static final String LABEL = "io.github.shoal-llm.shoal";
+
+    private final Path home;
+
+    Launchd(Path home) {
+        super(home.resolve("Library/LaunchAgents").resolve(LABEL + ".plist"), StandardCharsets.UTF_8);
+        this.home = home;
+    }
+
+    @Override
+    String definition(List<String> command) {
+        return """
+        <?xml version="1.0" encoding="UTF-8"?>
+        <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
+        <plist version="1.0">
+        <dict>
+          <key>Label</key><string>%s</string>
+          <key>ProgramArguments</key><array>%s</array>
+          <key>RunAtLoad</key><true/>
+          <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
+          <key>ExitTimeOut</key><integer>60</integer>
+          <key>ProcessType</key><string>Interactive</string>
+        </dict>
+        </plist>
+        """.formatted(LABEL, command.stream().map(this::quoted).collect(Collectors.joining()));
+    }
+
+    @Override
+    String quoted(String word) {
+        return "<string>" + xml(word) + "</string>";
+    }
+
+    private String domain() throws IOException {
+        return "gui/" + Files.getAttribute(home, "unix:uid");
+    }
+
+    @Override
+    String register() throws IOException, InterruptedException {
+        unregister();
+        run("launchctl", "bootstrap", domain(), file().toString());
+        return "It starts when you log in.";
+    }
+
+    @Override
+    void unregister() throws IOException, InterruptedException {
+        succeeds("launchctl", "bootout", domain() + "/" + LABEL); // It fails for an agent that is not loaded.
+    }
+
+    @Override
+    public void start() throws IOException, InterruptedException {
+        run("launchctl", "kickstart", domain() + "/" + LABEL);
+    }
+}

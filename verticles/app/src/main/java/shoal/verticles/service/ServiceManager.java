@@ -1,0 +1,127 @@
+package shoal.verticles.service;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import shoal.verticles.config.Home;
+import shoal.verticles.disk.AtomicFile;
+
+/**
+ * The part of an operating system that starts programs for a user. Each starts Shoal again after a failure, and not after an exit with 0, so
+ * {@code shoal down} needs none of them.
+ */
+public abstract sealed class ServiceManager permits Systemd, Launchd, TaskScheduler {
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+
+    static final String REMEDY = ". Without a service, shoal up and shoal join take --background.";
+
+    private final Path file;
+    private final Charset charset;
+
+    ServiceManager(Path file, Charset charset) {
+        this.file = file;
+        this.charset = charset;
+    }
+
+    /** @throws ProfileException if the user has no home directory */
+    public static ServiceManager ofSystem() {
+        String system = System.getProperty("os.name", "");
+        Path home = Home.path("~");
+        return system.startsWith("Windows")
+                ? new TaskScheduler(home, System.getenv())
+                : system.startsWith("Mac") ? new Launchd(home) : new Systemd(home, System.getenv());
+    }
+
+    /** The service's definition. */
+    public final Path file() {
+        return file;
+    }
+
+    public final boolean isInstalled() {
+        return Files.exists(file);
+    }
+
+    /** Whether the service runs the machine of this store. */
+    public final boolean isInstalledFor(Path store) throws IOException {
+        return isInstalled()
+                && new String(Files.readAllBytes(file), charset)
+                        .contains(quoted(store.toRealPath().toString()));
+    }
+
+    /**
+     * Registers a command and starts it. Nothing is left of a service that the system refuses.
+     *
+     * @return a sentence on when the system starts it
+     */
+    public final String install(List<String> command) throws IOException, InterruptedException {
+        Files.createDirectories(file.resolveSibling("."));
+        AtomicFile.write(file, ByteBuffer.wrap(definition(command).getBytes(charset)));
+        try {
+            return register();
+        } catch (IOException refused) {
+            Files.delete(file);
+            throw new IOException(refused.getMessage() + REMEDY, refused);
+        }
+    }
+
+    public final void uninstall() throws IOException, InterruptedException {
+        unregister();
+        Files.delete(file);
+    }
+
+    /** @throws IOException with cause and remedy if this system would refuse every service */
+    public void requireUsable() throws IOException, InterruptedException {}
+
+    public abstract void start() throws IOException, InterruptedException;
+
+    abstract String definition(List<String> command);
+
+    /** One word of the command as the definition has it, with its delimiters. */
+    abstract String quoted(String word);
+
+    abstract String register() throws IOException, InterruptedException;
+
+    abstract void unregister() throws IOException, InterruptedException;
+
+    /** @throws IOException with the program's first line if it fails */
+    static void run(String... command) throws IOException, InterruptedException {
+        Process process;
+        try {
+            process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        } catch (IOException missing) {
+            throw new IOException("this system has no " + command[0], missing);
+        }
+        process.getOutputStream().close();
+        if (!process.waitFor(TIMEOUT)) {
+            process.destroy();
+            throw new IOException(command[0] + " did not end within " + TIMEOUT.toSeconds() + " s");
+        }
+        if (process.exitValue() != 0) {
+            try (BufferedReader said = process.inputReader()) {
+                throw new IOException(command[0] + " failed: "
+                        + said.lines()
+                                .findFirst()
+                                .orElse("exit code " + process.exitValue())
+                                .replaceFirst("\\.$", ""));
+            }
+        }
+    }
+
+    static boolean succeeds(String... command) throws InterruptedException {
+        try {
+            run(command);
+            return true;
+        } catch (IOException failed) {
+            return false;
+        }
+    }
+
+    static String xml(String text) {
+        return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;");
+    }
+}
