@@ -331,7 +331,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             case StopQuery(long queryId) -> stopQuery(queryId);
             case Moved(List<Endpoint> endpoints) -> {
                 ownEndpoints = endpoints;
-                republisher.allDue(now);
+                rejoin();
             }
             case ClockJumped(long secondsAtZero) -> clockJumped(secondsAtZero);
             case Tick() -> {}
@@ -865,6 +865,10 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private void clockJumped(long secondsAtZero) {
         epochSecondsAtZero = secondsAtZero;
         store.expire(nowSeconds());
+        rejoin();
+    }
+
+    private void rejoin() {
         republisher.allDue(nowNanos);
         silentSinceJump.clear();
         silentSinceJump.addAll(table.closest(self.hash(), KBucket.K));
@@ -876,7 +880,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     }
 
     /**
-     * Rejoins after a sleep or clock change, since others may have dropped our records and forgotten us. It takes
+     * Rejoins after a sleep, a clock change or a move, since others may have dropped our records and forgotten us. It takes
      * several rounds, because a machine wakes before its network does, and loses the contacts that it queries until
      * then.
      */

@@ -12,6 +12,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Suggestion;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.ProfileException;
@@ -52,13 +53,17 @@ public final class Main {
             if (failure instanceof Output.Lost) {
                 return ExitCodes.FAILURE;
             }
-            System.err.println("shoal: " + ErrorLine.of(failure));
+            fail(ErrorLine.of(failure));
             if (isBug(failure)) {
                 LoggerFactory.getLogger(Main.class).debug("the failure's origin", failure);
             }
             return failure instanceof ProfileException ? ExitCodes.USAGE : ExitCodes.FAILURE;
         });
         return line.execute(args);
+    }
+
+    private static void fail(String line) {
+        System.err.println(TerminalSize.now().wrap("shoal: " + line));
     }
 
     private static String suggestion(CommandLine.ParameterException failure) {

@@ -90,15 +90,25 @@ public final class LocalSwarm implements AutoCloseable {
             try {
                 process.run(false);
             } catch (IOException | InterruptedException | RuntimeException | LinkageError failure) {
-                failed.completeExceptionally(failure);
+                // One that never came up is the concern of whoever started it.
+                if (!process.ready().completeExceptionally(failure)) {
+                    failed.completeExceptionally(failure);
+                }
             }
         }));
-        await(process.ready());
+        try {
+            await(process.ready());
+        } catch (IOException | RuntimeException failure) {
+            if (process.ready().isCompletedExceptionally()) {
+                running.remove(process);
+            }
+            throw failure;
+        }
         if (role == Role.NODE) {
             node = process.running().bus();
         }
         if (role == Role.RENDEZVOUS) {
-            bootstrap = RunningNote.read(store).orElseThrow().quic();
+            bootstrap = RoleProcess.here(process.running().peers().bound());
         }
         return process;
     }

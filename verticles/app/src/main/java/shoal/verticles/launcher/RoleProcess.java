@@ -203,6 +203,10 @@ public final class RoleProcess {
         return Objects.requireNonNull(running, "the role does not run");
     }
 
+    public @Nullable Running runningOrNull() {
+        return running;
+    }
+
     /** Lets the caller listen on the bus before the role's verticles start. Call it before {@link #run}. */
     void beforeVerticles(Consumer<CommandBus> listener) {
         beforeVerticles = listener;
@@ -306,12 +310,18 @@ public final class RoleProcess {
         Running now = connect(identity, secret, addresses, welcome);
         QuicEndpoint quic = now.peers();
         CommandBus bus = now.bus();
-        new RunningNote(
-                        ProcessHandle.current().pid(),
-                        role.text(),
-                        here(quic.bound()),
-                        secretFile == null ? null : secretFile.toAbsolutePath().toString())
-                .write(directory);
+        try {
+            new RunningNote(
+                            ProcessHandle.current().pid(),
+                            role.text(),
+                            here(quic.bound()),
+                            secretFile == null
+                                    ? null
+                                    : secretFile.toAbsolutePath().toString())
+                    .write(directory);
+        } catch (IOException full) {
+            LOG.warn("commands such as shoal status will not find this process: {}", full.getMessage());
+        }
         Events told = new Events(System.out);
         if (events) {
             told.listenTo(bus);
@@ -440,7 +450,7 @@ public final class RoleProcess {
     }
 
     /** The bound address as this machine itself reaches it. */
-    private static Endpoint here(Endpoint bound) {
+    static Endpoint here(Endpoint bound) {
         return switch (bound.host()) {
             case "0.0.0.0" -> new Endpoint("127.0.0.1", bound.port());
             case "::" -> new Endpoint("::1", bound.port());

@@ -1,11 +1,14 @@
 package shoal.verticles.swarm;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +25,7 @@ import shoal.verticles.launcher.RoleProcess;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.Reach;
+import shoal.verticles.quic.QuicEndpoint;
 
 /** Starts the roles of one machine with what they share: the user's keys, the swarm's cluster, and its relays. */
 final class MachineRoles implements AutoCloseable {
@@ -33,7 +37,7 @@ final class MachineRoles implements AutoCloseable {
     private final SwarmBook book;
     private final Profile shared;
     private final LocalSwarm swarm;
-    private final Map<RoleProcess, Role> running = new LinkedHashMap<>();
+    private final Map<RoleProcess, Role> running = new ConcurrentHashMap<>();
     private final Map<String, RoleProcess> coordinators = new LinkedHashMap<>();
 
     private final Semaphore changes = new Semaphore(0);
@@ -174,11 +178,19 @@ final class MachineRoles implements AutoCloseable {
         pipelineListener = listener;
     }
 
-    /** Waits for the next roster, and applies its relays. @throws IOException if a role fails meanwhile */
-    void awaitChange() throws IOException, InterruptedException {
-        changes.acquire();
+    /** Waits for the next roster, for so long at most, and applies its relays. @throws IOException if a role fails meanwhile */
+    void awaitChange(Duration most) throws IOException, InterruptedException {
+        changes.tryAcquire(most.toMillis(), TimeUnit.MILLISECONDS);
         swarm.requireRunning();
         running.forEach((process, role) -> process.running().peers().useRelays(relays(role)));
+    }
+
+    /** The endpoints of the roles that run now. Any thread may ask. */
+    List<QuicEndpoint> endpoints() {
+        return running.keySet().stream()
+                .flatMap(process -> Stream.ofNullable(process.runningOrNull()))
+                .map(RoleProcess.Running::peers)
+                .toList();
     }
 
     /** The page's address, or null for a role without an HTTP server. */

@@ -1,12 +1,15 @@
 package shoal.verticles.swarm;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
@@ -19,19 +22,25 @@ import shoal.verticles.membership.SwarmBook;
 
 /** What {@code shoal join} runs: a node, and coordinators for as long as the roster lets this machine take over. */
 public final class MemberMachine implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberMachine.class);
+    private static final Duration RETRY = Duration.ofSeconds(15);
+
     private final MachineSettings settings;
     private final SwarmBook book;
     private final MachineRoles roles;
     private final CompletableFuture<Boolean> started = new CompletableFuture<>();
     private final Departure departure = new Departure();
+    private final AddressWatch addresses;
+    private boolean isHindered;
     private volatile @Nullable RoleProcess nodeProcess;
     /** All of the charter that the running coordinators were started with. */
     private List<Object> standsByFor = List.of();
 
-    public MemberMachine(MachineSettings settings, SwarmBook book) {
+    public MemberMachine(MachineSettings settings, SwarmBook book) throws IOException {
         this.settings = settings;
         this.book = book;
         roles = new MachineRoles(settings, book);
+        addresses = new AddressWatch(settings, new MemberReach(settings, book, roles));
     }
 
     /**
@@ -56,6 +65,7 @@ public final class MemberMachine implements AutoCloseable {
         String page = MachineRoles.page(process);
         node.deploy(new ModelMirror(node.peers(), node.bus(), book, mirrored));
         node.deploy(new OrderDesk(node, book, new SwarmView(node, book, page), departure, started));
+        addresses.start();
         return page;
     }
 
@@ -88,11 +98,27 @@ public final class MemberMachine implements AutoCloseable {
     public boolean run() throws IOException, InterruptedException {
         while (book.right() != Right.GUEST) {
             requireFits();
-            standBy(book.roster().charter());
-            roles.awaitChange();
+            roles.awaitChange(tryToStandBy() ? Duration.ofDays(1) : RETRY);
         }
         book.end();
         return departure.await();
+    }
+
+    /** A machine that cannot stand by, as with a full disk, still computes and serves its own user. */
+    private boolean tryToStandBy() throws IOException, InterruptedException {
+        try {
+            standBy(book.roster().charter());
+            isHindered = false;
+        } catch (IOException failure) {
+            roles.awaitChange(Duration.ZERO); // The failure may be the node's.
+            if (!isHindered) {
+                LOG.warn(
+                        "this machine cannot take over as coordinator, and tries again by itself: {}",
+                        failure.getMessage());
+            }
+            isHindered = true;
+        }
+        return !isHindered;
     }
 
     private void requireFits() {
@@ -103,12 +129,11 @@ public final class MemberMachine implements AutoCloseable {
     private void standBy(Charter charter) throws IOException, InterruptedException {
         List<String> models = book.right() == Right.COORDINATE ? charter.models() : List.of();
         List<Object> wanted = List.of(models, charter.modelBytes(), charter.presets(), charter.settings());
-        if (wanted.equals(standsByFor)) {
-            return;
+        if (!wanted.equals(standsByFor)) {
+            standsByFor = wanted;
+            roles.stopCoordinators();
         }
-        standsByFor = wanted;
-        roles.stopCoordinators();
-        for (String model : models) {
+        for (String model : models.subList(roles.coordinators().size(), models.size())) {
             roles.startCoordinator(model, charter.presetOf(model), reader -> {
                 SettingScope.apply(charter, reader);
                 reader.set("coordinator.standby=true")
@@ -124,6 +149,7 @@ public final class MemberMachine implements AutoCloseable {
 
     @Override
     public void close() {
+        addresses.close();
         roles.close();
     }
 }

@@ -1,7 +1,6 @@
 package shoal.verticles.swarm;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,7 +9,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -51,7 +49,8 @@ public final class OwnerMachine implements AutoCloseable {
     private final MachineRoles roles;
     private final CompletableFuture<Boolean> started = new CompletableFuture<>();
     private final BiConsumer<Path, Metainfo> restore;
-    private CompletableFuture<String> router = CompletableFuture.completedFuture("");
+    private @Nullable OwnerReach reach;
+    private @Nullable AddressWatch addresses;
     private @Nullable RoleProcess rendezvous;
 
     private @Nullable SwarmView view;
@@ -129,21 +128,16 @@ public final class OwnerMachine implements AutoCloseable {
 
     private void startRendezvous(Path seeds, boolean mapsPort) throws IOException, InterruptedException {
         int port = settings.rendezvousPort();
+        reach = new OwnerReach(settings, book, roles, port, mapsPort);
+        var watch = new AddressWatch(settings, reach);
+        addresses = watch;
         List<Endpoint> inside = settings.addresses(port);
         new SwarmOwner(book).amend(charter -> charter.withAddresses(inside));
         RoleProcess process =
                 roles.startRendezvous(port, reader -> reader.option("MODEL", "store.seedDirectory", seeds.toString()));
         rendezvous = process;
         restoreDamaged(process.running().bus());
-        Peers peers = process.running().peers();
-
-        Executor ownThread =
-                task -> Thread.ofPlatform().daemon().name("home network").start(task);
-        if (mapsPort) {
-            router = CompletableFuture.supplyAsync(
-                    () -> HomeNetwork.openPort(settings, port, outside -> opened(peers, outside, inside)), ownThread);
-        }
-        ownThread.execute(() -> HomeNetwork.announce(settings, book, port));
+        watch.start();
     }
 
     private void restoreDamaged(CommandBus role) {
@@ -170,16 +164,6 @@ public final class OwnerMachine implements AutoCloseable {
         if (rendezvous != null && rendezvous.tracker() instanceof OwnTracker own) {
             lines.accept(own.describe());
             rendezvous.tellLinks(link -> lines.accept(link.label() + "  " + link.toMagnet()));
-        }
-    }
-
-    private void opened(Peers peers, Endpoint outside, List<Endpoint> inside) {
-        List<Endpoint> all = Stream.concat(Stream.of(outside), inside.stream()).toList();
-        peers.advertise(all);
-        try {
-            new SwarmOwner(book).amend(charter -> charter.withAddresses(all));
-        } catch (IOException failure) {
-            throw new UncheckedIOException(failure);
         }
     }
 
@@ -223,7 +207,7 @@ public final class OwnerMachine implements AutoCloseable {
 
     /** Waits for the router, and returns a clause on what it did; empty if it was not asked. */
     public String router() {
-        return router.join();
+        return Objects.requireNonNull(reach, "it has not started").router();
     }
 
     /** Why each of the named relays that cannot be used fails. It blocks until all have been tried. */
@@ -273,7 +257,7 @@ public final class OwnerMachine implements AutoCloseable {
     /** Returns only by the failure of a role. */
     public void run() throws IOException, InterruptedException {
         while (true) {
-            roles.awaitChange();
+            roles.awaitChange(Duration.ofDays(1));
         }
     }
 
@@ -284,6 +268,9 @@ public final class OwnerMachine implements AutoCloseable {
 
     @Override
     public void close() {
+        if (addresses != null) {
+            addresses.close();
+        }
         roles.close();
     }
 }

@@ -78,7 +78,7 @@ public final class Redemption {
         try {
             PeerConnection owner = Blocking.await(peers.connectAsGuest(Frame.copy(code.owner()), code.addresses())
                     .recover(failure -> peers.vertx()
-                            .executeBlocking(() -> HomeNetwork.find(settings, code))
+                            .executeBlocking(() -> HomeNetwork.find(settings, code.owner()))
                             .compose(nearby -> nearby.isEmpty()
                                     ? Future.failedFuture(failure)
                                     : peers.connectAsGuest(Frame.copy(code.owner()), nearby))));

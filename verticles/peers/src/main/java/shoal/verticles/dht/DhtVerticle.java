@@ -59,6 +59,7 @@ public final class DhtVerticle extends VerticleBase {
     private @Nullable SavedTable saved;
     private boolean isSaving;
     private boolean failedToSave;
+    private List<Endpoint> advertised = List.of();
     private long checkedNanos;
     private volatile int contactCount;
     private boolean announcedCluster;
@@ -105,15 +106,17 @@ public final class DhtVerticle extends VerticleBase {
     public Future<?> start() {
         checkedNanos = MachineDriver.nowNanos();
         epochMillisAtZero = readEpochMillisAtZero();
+        advertised = endpoint.advertised();
         dht = new Dht(
                 endpoint.nodeId(),
-                endpoint.advertised(),
+                advertised,
                 TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero),
                 new SplittableRandom(new SecureRandom().nextLong()),
                 endpoint.identity()::sign);
         driver = new MachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
         vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> {
             followWallClock();
+            followAddresses();
             save();
         });
         endpoint.onStream(StreamKind.DHT, this::answer);
@@ -137,6 +140,13 @@ public final class DhtVerticle extends VerticleBase {
 
     private long readEpochMillisAtZero() {
         return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(MachineDriver.nowNanos());
+    }
+
+    private void followAddresses() {
+        if (!endpoint.advertised().equals(advertised)) {
+            advertised = endpoint.advertised();
+            driver.feed(new Dht.Moved(advertised));
+        }
     }
 
     private void save() {

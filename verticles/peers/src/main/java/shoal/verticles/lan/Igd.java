@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -46,7 +47,10 @@ final class Igd implements MappingProtocol {
     private static final int MAX_SERVICES = 4;
     private static final int MAX_ATTEMPTS = 5;
     private static final int PORT_TAKEN = 718;
-    private static final int ONLY_PERMANENT_LEASES = 725;
+
+    /** The standard has 725 for this. Some routers say 402, "invalid arguments". */
+    private static final Set<Integer> ONLY_PERMANENT_LEASES = Set.of(725, 402);
+
     private static final Pattern LOCATION = Pattern.compile("(?im)^location: *(\\S+)");
     private static final Pattern CONNECTION =
             Pattern.compile("urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]");
@@ -198,7 +202,7 @@ final class Igd implements MappingProtocol {
             } catch (Fault fault) {
                 if (attempt < MAX_ATTEMPTS && fault.code == PORT_TAKEN) {
                     outer = ThreadLocalRandom.current().nextInt(49_152, 65_536);
-                } else if (seconds != 0 && fault.code == ONLY_PERMANENT_LEASES) {
+                } else if (seconds != 0 && ONLY_PERMANENT_LEASES.contains(fault.code)) {
                     seconds = 0;
                 } else {
                     throw fault;

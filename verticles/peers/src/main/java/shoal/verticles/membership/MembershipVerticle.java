@@ -57,6 +57,7 @@ public final class MembershipVerticle extends VerticleBase {
     private final Endpoint here;
     private final Set<NodeId> calling = new HashSet<>();
     private List<NodeId> members = List.of();
+    private List<Endpoint> toldAddresses = List.of();
     private Runnable stopListening = () -> {};
 
     /** @param here where the other roles of this process reach this one */
@@ -85,10 +86,17 @@ public final class MembershipVerticle extends VerticleBase {
         return Future.join(siblings).otherwiseEmpty().onComplete(_ -> {
             call();
             vertx.setPeriodic(CALL_INTERVAL.toMillis(), _ -> call());
-            if (isOwnersKey()) { // Members may know an address that this machine no longer has.
-                book.roster().members().stream().skip(1).forEach(member -> peers.connect(member.id()));
-            }
+            callOnMembers();
         });
+    }
+
+    /** Members may know an address that the owner's machine no longer has. */
+    private void callOnMembers() {
+        List<Endpoint> now = book.roster().charter().addresses();
+        if (isOwnersKey() && !now.equals(toldAddresses)) {
+            toldAddresses = now;
+            book.roster().members().stream().skip(1).forEach(member -> peers.connect(member.id()));
+        }
     }
 
     @Override
@@ -125,6 +133,7 @@ public final class MembershipVerticle extends VerticleBase {
                 members.stream().filter(id -> !now.contains(id)).toList());
         members = now;
         introduce();
+        callOnMembers();
         peers.connected()
                 .compose(all -> Future.join(all.stream().map(this::exchange).toList()))
                 .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)

@@ -233,7 +233,15 @@ public final class SwarmBook {
             return;
         }
         var changed = new SwarmFile(owner(), file.membership(), signed, ledger);
-        changed.write(store);
+        try {
+            changed.write(store);
+        } catch (IOException full) {
+            if (isOwner()) {
+                throw full;
+            }
+            // A removal must take effect here too. After a restart, other members tell the roster again.
+            LOG.warn("the swarm's new roster holds, but was not saved: {}", full.getMessage());
+        }
         file = changed;
         boolean isNews = !next.equals(roster);
         roster = next;

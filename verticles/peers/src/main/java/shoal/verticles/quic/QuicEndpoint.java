@@ -378,7 +378,7 @@ public final class QuicEndpoint implements Peers {
     public void advertise(List<Endpoint> addresses) {
         Bounds.requireRange("addresses", addresses.size(), 0, Contact.MAX_ENDPOINTS);
         told = List.copyOf(addresses);
-        loop.runOnContext(_ -> routing.relaysChanged());
+        loop.runOnContext(_ -> routing.moved());
     }
 
     @Override

@@ -159,7 +159,7 @@ final class Routing {
         }
     }
 
-    /** A relay sees this process at a new address. */
+    /** This process has a new address, or a relay sees it at one. */
     void moved() {
         endpoint.pingNow();
         readInterfaces();

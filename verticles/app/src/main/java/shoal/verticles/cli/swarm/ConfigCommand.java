@@ -166,12 +166,13 @@ public final class ConfigCommand implements Callable<Integer> {
             rows.add(List.of(
                     key + alias,
                     SettingScope.of(key).name().toLowerCase(Locale.ROOT),
-                    shown(key, value)
-                            + (isSet
-                                    ? ""
-                                    : alias.isEmpty() || !value.isNumber() ? " (default)" : " (default: automatic)")));
+                    shown(key, value) + (isSet ? "" : " (default)")));
         }
-        System.out.println(json ? values.toString() : StatusText.table(rows));
+        System.out.println(
+                json
+                        ? values.toString()
+                        : StatusText.table(rows)
+                                + "\n\nA size or a count of 0 leaves it to Shoal. Change one with: shoal config set");
     }
 
     private static boolean isSize(String key) {

@@ -42,7 +42,8 @@ final class InvitationText {
         }
         TerminalSize size = TerminalSize.now();
         String qr = TerminalQr.render(code);
-        String text = size.wrap(sees + "\nothers join with this (" + terms + "):") + "\n";
+        String text = size.wrap("\nOthers join with the invitation below (" + terms + "). " + sees.replace('\n', ' '))
+                + "\n\n";
         if (keptRows < 0 || (qr + text).lines().count() + keptRows + 1 <= size.rows()) {
             Terminal.control(System.out, qr);
         }
