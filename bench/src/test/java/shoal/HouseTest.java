@@ -548,6 +548,9 @@ class HouseTest {
                 "codec.wire");
         may("verticles.cli.swarm", "verticles.membership", "verticles.swarm", "codec.command", "codec.member");
         may("verticles.cli.common", "codec.member");
+        may("verticles.service", "verticles.config", "verticles.disk");
+        may("verticles.cli.swarm", "verticles.service");
+        may("verticles.swarm", "verticles.disk");
         may(
                 "verticles.client",
                 "verticles.identity",

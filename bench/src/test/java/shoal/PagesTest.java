@@ -182,7 +182,9 @@ class PagesTest {
             for (String code : code(page)) {
                 for (MatchResult call : matches(CALL, code)) {
                     calls++;
-                    List<String> words = List.of(call.group(1).strip().split("\\s+"));
+                    List<String> words = Stream.of(call.group(1).strip().split("\\s+"))
+                            .takeWhile(word -> !word.equals("--"))
+                            .toList();
                     // The launcher script handles build, test and package by itself.
                     boolean ofScript = !shoal.getSubcommands().containsKey(words.getFirst())
                             && script.contains("\n  " + words.getFirst() + ")");

@@ -27,6 +27,10 @@ final class PresetRosterTest {
             "{{ messages }}");
 
     private static Roster roster(Map<String, ModelPreset> presets) {
+        return roster(presets, Map.of());
+    }
+
+    private static Roster roster(Map<String, ModelPreset> presets, Map<String, String> settings) {
         return Roster.found(
                 new Charter(
                         "home",
@@ -37,7 +41,7 @@ final class PresetRosterTest {
                         List.of("a.gguf", "b.gguf"),
                         7,
                         presets,
-                        Map.of()),
+                        settings),
                 new Member(-1, new NodeId(Hash256.ZERO), "home", Right.COORDINATE, false, false, List.of()));
     }
 
@@ -50,6 +54,19 @@ final class PresetRosterTest {
         byte[] older = Frame.copy(roster(Map.of()).sign(owner).content());
         assertArrayEquals(older, Arrays.copyOf(Frame.copy(signed.content()), older.length));
         assertEquals(PRESET, roster.charter().withAddresses(List.of()).presetOf("b.gguf"));
+    }
+
+    @Test
+    void settingsFollowThePresetsAndNeedNone() {
+        TestKey owner = TestKey.create();
+        for (Map<String, ModelPreset> presets : List.of(Map.<String, ModelPreset>of(), Map.of("b.gguf", PRESET))) {
+            Roster roster = roster(presets, Map.of("audit.percent", "100", "coordinator.groups", "\"never\""));
+            Signed signed = roster.sign(owner);
+            assertEquals(roster, Roster.open(signed, NodeId.ofPublicKey(owner.publicKey())));
+            byte[] older = Frame.copy(roster(presets).sign(owner).content());
+            assertArrayEquals(older, Arrays.copyOf(Frame.copy(signed.content()), older.length));
+            assertEquals(roster.charter(), roster.charter().withAddresses(List.of()));
+        }
     }
 
     @Test

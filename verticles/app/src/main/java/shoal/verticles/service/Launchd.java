@@ -5,10 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** An agent of macOS (launchd.plist(5)). It is interactive, since launchd would otherwise throttle its processor and disk. */
-final class Launchd extends ServiceManager {
+final class Launchd extends UserService {
     private static final String LABEL = "io.github.shoal-llm.shoal";
 
     private final Path home;
@@ -20,7 +21,8 @@ final class Launchd extends ServiceManager {
 
     @Override
     String definition(List<String> command) {
-        return """
+        return String.format(
+                Locale.ROOT, """
         <?xml version="1.0" encoding="UTF-8"?>
         <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
         <plist version="1.0">
@@ -33,7 +35,7 @@ final class Launchd extends ServiceManager {
           <key>ProcessType</key><string>Interactive</string>
         </dict>
         </plist>
-        """.formatted(LABEL, command.stream().map(this::quoted).collect(Collectors.joining()));
+        """, LABEL, command.stream().map(this::quoted).collect(Collectors.joining()));
     }
 
     @Override

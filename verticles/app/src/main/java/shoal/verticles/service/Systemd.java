@@ -4,11 +4,12 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
 /** A unit of the user's own systemd (systemd.service(5)). Such a unit cannot wait for the network, so Shoal does that itself. */
-final class Systemd extends ServiceManager {
+final class Systemd extends UserService {
     private static final String UNIT = "shoal.service";
 
     Systemd(Path home, Map<String, String> environment) {
@@ -26,7 +27,8 @@ final class Systemd extends ServiceManager {
     @Override
     String definition(List<String> command) {
         // systemd refuses a program whose own path has a quote or a backslash, so env starts it.
-        return """
+        return String.format(
+                Locale.ROOT, """
         [Unit]
         Description=Shoal: this machine's share of a language model
         StartLimitIntervalSec=0
@@ -38,7 +40,7 @@ final class Systemd extends ServiceManager {
 
         [Install]
         WantedBy=default.target
-        """.formatted(command.stream().map(this::quoted).collect(Collectors.joining(" ")));
+        """, command.stream().map(this::quoted).collect(Collectors.joining(" ")));
     }
 
     @Override

@@ -4,11 +4,12 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
 /** A logon task of Windows. By default a task would stop on battery and after three days, and run below normal priority. */
-final class TaskScheduler extends ServiceManager {
+final class TaskScheduler extends UserService {
     private final String user;
     private final String task;
 
@@ -21,7 +22,9 @@ final class TaskScheduler extends ServiceManager {
 
     @Override
     String definition(List<String> command) {
-        return """
+        return String.format(
+                Locale.ROOT,
+                """
         \uFEFF<?xml version="1.0" encoding="UTF-16"?>
         <Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">
           <Triggers><LogonTrigger><UserId>%1$s</UserId></LogonTrigger></Triggers>
@@ -38,10 +41,10 @@ final class TaskScheduler extends ServiceManager {
           </Settings>
           <Actions Context="User"><Exec><Command>%2$s</Command><Arguments>%3$s</Arguments></Exec></Actions>
         </Task>
-        """.formatted(
-                        xml(user),
-                        quoted(command.getFirst()),
-                        command.stream().skip(1).map(this::quoted).collect(Collectors.joining(" ")));
+        """,
+                xml(user),
+                quoted(command.getFirst()),
+                command.stream().skip(1).map(this::quoted).collect(Collectors.joining(" ")));
     }
 
     /** As CommandLineToArgvW reads it: backslashes are doubled only before a quote. */

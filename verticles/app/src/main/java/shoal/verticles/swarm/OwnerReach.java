@@ -75,8 +75,8 @@ final class OwnerReach implements AddressWatch.Listener {
     @Override
     public void look(InetAddress own, boolean isNew) throws IOException {
         if (isNew) {
-            LOG.info("this machine's address is now {}", own.getHostAddress());
             publish();
+            LOG.info("this machine's address is now {}", own.getHostAddress());
             refusals = 0;
             nextAskNanos = System.nanoTime();
         }

@@ -132,6 +132,17 @@ final class CliBadInputTest {
         chat --model G/model.gguf --context 0             | 1 | --context is 0, allowed are 1..512 for this model
         generate --model G/model.gguf --prompt x --json-schema {"properties":{"a":null}} | 1 | the JSON schema has null as a schema, it must be an object
         generate --model G/model.gguf --draft G/model.gguf --prompt x --max-memory 210M | 2 | the model and its draft need
+        stauts                                            | 2 | Did you mean status?
+        serve                                             | 2 | Did you mean up?
+        up --backgrund                                    | 2 | Did you mean --background?
+        up --context -5                                   | 2 | --context: compute.contextLength is -5, allowed is
+        config set thread 2                               | 2 | there is no setting 'thread'. Did you mean threads?
+        config set threads many                           | 2 | compute.threads is "many", allowed is a whole number
+        config set memory lots                            | 2 | allowed is a number of bytes
+        config set api.keyFile G/nowhere                  | 2 | does not exist. Make it with
+        config set role node                              | 2 | role follows from the options
+        config get                                        | 2 | write it as: shoal config get KEY
+        logs                                              | 1 | there is no swarm in
         nonsense                                          | 2 | shoal: not understood: 'nonsense'. Try: shoal --help
         generate --model G/model.gguf --prompt x --max-memory 6Q  | 2 | --max-memory is '6Q', allowed is a number of bytes
         generate --model G/model.gguf --prompt x --threads 9999   | 1 | threads is 9999, allowed 1..1024

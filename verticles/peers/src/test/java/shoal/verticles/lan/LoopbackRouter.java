@@ -26,7 +26,9 @@ final class LoopbackRouter implements AutoCloseable {
     volatile String speaks;
     volatile String outer = "203.0.113.7";
     volatile int lifetime = 600;
-    volatile boolean onlyPermanentLeases;
+    /** What it answers to a lease that ends; 0 if it grants such leases. */
+    volatile int leaseFault;
+
     volatile UnaryOperator<byte[]> spoilPcp = answer -> answer;
     volatile String location;
     volatile String description = """
@@ -138,8 +140,8 @@ final class LoopbackRouter implements AutoCloseable {
                     + "</NewExternalIPAddress></r>";
         } else if (body.contains("DeletePortMapping")) {
             forwarded.remove(number(body, "NewExternalPort"));
-        } else if (onlyPermanentLeases && number(body, "NewLeaseDuration") != 0) {
-            fault = 725;
+        } else if (leaseFault != 0 && number(body, "NewLeaseDuration") != 0) {
+            fault = leaseFault;
         } else {
             int inner = number(body, "NewInternalPort");
             fault = forwarded.computeIfAbsent(number(body, "NewExternalPort"), _ -> inner) == inner ? 0 : 718;

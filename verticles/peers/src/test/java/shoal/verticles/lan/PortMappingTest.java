@@ -68,11 +68,12 @@ class PortMappingTest {
         }
     }
 
-    @Test
-    void upnpTakesAnotherPortAndAPermanentLeaseWhereItMust() throws IOException {
+    @ParameterizedTest
+    @ValueSource(ints = {725, 402})
+    void upnpTakesAnotherPortAndAPermanentLeaseWhereItMust(int leaseFault) throws IOException {
         try (var router = new LoopbackRouter("UPnP")) {
             router.forwarded.put(7000, 22);
-            router.onlyPermanentLeases = true;
+            router.leaseFault = leaseFault;
             try (var mapping = PortMapping.open(router::gateway, 7000, TIMEOUT)) {
                 assertNotEquals(7000, mapping.outside().port());
                 assertEquals(7000, router.forwarded.get(mapping.outside().port()));

@@ -12,7 +12,7 @@ import shoal.verticles.config.Home;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
-import shoal.verticles.service.ServiceManager;
+import shoal.verticles.service.UserService;
 import shoal.verticles.swarm.Orders;
 
 /** Runs a machine whose store is prepared without a terminal, and shows how its start goes. */
@@ -48,8 +48,8 @@ final class Background {
         System.out.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
         if (options.isEmpty()
                 && Home.ofUser().directory() != null
-                && ServiceManager.ofSystem().isInstalledFor(machine.path())) {
-            ServiceManager.ofSystem().start();
+                && UserService.ofSystem().isInstalledFor(machine.path())) {
+            UserService.ofSystem().start();
             return awaitStart(() -> true);
         }
         Process process = new ProcessBuilder(command(options))

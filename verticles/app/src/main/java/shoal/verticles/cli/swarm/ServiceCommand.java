@@ -12,7 +12,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.service.ServiceManager;
+import shoal.verticles.service.UserService;
 
 /** Has the operating system start this machine's swarm by itself. */
 @Command(
@@ -58,26 +58,26 @@ public final class ServiceCommand implements Callable<Integer> {
         if (action != Action.INSTALL && !options.isEmpty()) {
             throw new ProfileException("only shoal service install takes options of up or join.");
         }
-        ServiceManager manager = ServiceManager.ofSystem();
+        UserService service = UserService.ofSystem();
         if (action == Action.INSTALL) {
-            return install(manager, store.find());
+            return install(service, store.find());
         }
-        if (!manager.isInstalled()) {
+        if (!service.isInstalled()) {
             System.out.println("No service is installed."
                     + (action == Action.STATUS ? " Install one with: shoal service install" : ""));
             return action == Action.STATUS ? NOT_RUNNING : CommandLine.ExitCode.OK;
         }
         MachineStore machine = store.findIfAny().orElse(null);
-        boolean isOfMachine = machine != null && manager.isInstalledFor(machine.path());
+        boolean isOfMachine = machine != null && service.isInstalledFor(machine.path());
         if (action == Action.UNINSTALL) {
             if (machine != null && isOfMachine) {
                 DownCommand.end(machine);
             }
-            manager.uninstall();
+            service.uninstall();
             System.out.println("The service is removed. The swarm, its settings and its files are kept.");
             return CommandLine.ExitCode.OK;
         }
-        System.out.println("installed as " + manager.file());
+        System.out.println("installed as " + service.file());
         if (machine == null || !isOfMachine) {
             System.out.println("It is for another store, which that file names. Pass it with --store DIR.");
             return NOT_RUNNING;
@@ -91,17 +91,17 @@ public final class ServiceCommand implements Callable<Integer> {
         return runs ? CommandLine.ExitCode.OK : NOT_RUNNING;
     }
 
-    private int install(ServiceManager manager, MachineStore machine) throws IOException, InterruptedException {
+    private int install(UserService service, MachineStore machine) throws IOException, InterruptedException {
         checkOptions(machine);
-        if (manager.isInstalled() && !manager.isInstalledFor(machine.path())) {
+        if (service.isInstalled() && !service.isInstalledFor(machine.path())) {
             throw new IOException(
-                    manager.file() + " is there already, for another store. Remove it first: shoal service uninstall");
+                    service.file() + " is there already, for another store. Remove it first: shoal service uninstall");
         }
-        manager.requireUsable();
+        service.requireUsable();
         DownCommand.end(machine);
         var background = new Background(machine);
         System.out.println(
-                TerminalSize.now().wrap("The service is installed. " + manager.install(background.command(options))));
+                TerminalSize.now().wrap("The service is installed. " + service.install(background.command(options))));
         return background.awaitStart(() -> true) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }
 

@@ -12,10 +12,10 @@ import shoal.verticles.config.Home;
 import shoal.verticles.disk.AtomicFile;
 
 /**
- * The part of an operating system that starts programs for a user. Each starts Shoal again after a failure, and not after an exit with 0, so
+ * What an operating system starts for a user by itself. Each system starts Shoal again after a failure, and not after an exit with 0, so
  * {@code shoal down} needs none of them.
  */
-public abstract sealed class ServiceManager permits Systemd, Launchd, TaskScheduler {
+public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler {
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     static final String REMEDY = ". Without a service, shoal up and shoal join take --background.";
@@ -23,13 +23,13 @@ public abstract sealed class ServiceManager permits Systemd, Launchd, TaskSchedu
     private final Path file;
     private final Charset charset;
 
-    ServiceManager(Path file, Charset charset) {
+    UserService(Path file, Charset charset) {
         this.file = file;
         this.charset = charset;
     }
 
     /** @throws ProfileException if the user has no home directory */
-    public static ServiceManager ofSystem() {
+    public static UserService ofSystem() {
         String system = System.getProperty("os.name", "");
         Path home = Home.path("~");
         return system.startsWith("Windows")

@@ -1,0 +1,178 @@
+package shoal.verticles.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.Endpoint;
+import shoal.codec.member.InvitationCode;
+import shoal.verticles.swarm.Orders;
+import tools.jackson.databind.JsonNode;
+
+/** Machines that run in the background with the settings that they were given once. No command is told where they are. */
+@Tag("slow")
+final class SetUpOnceIT {
+    @TempDir
+    private Path directory;
+
+    private Program program;
+
+    @BeforeEach
+    void begin() {
+        program = new Program(directory);
+        program.environment("XDG_CONFIG_HOME", directory.toString());
+    }
+
+    @AfterEach
+    void end() throws IOException {
+        program.close();
+        for (String store : List.of("kitchen/models_cache/up", "attic/models_cache/join")) {
+            Orders.process(directory.resolve(store)).ifPresent(ProcessHandle::destroyForcibly);
+        }
+    }
+
+    private String run(String machine, String... words) {
+        Program.Running run = program.run(machine, words);
+        assertEquals(0, run.awaitExit(), run::said);
+        return run.out();
+    }
+
+    private void refused(String why, String machine, String... words) {
+        Program.Running run = program.run(machine, words);
+        assertNotEquals(0, run.awaitExit(), run::said);
+        assertTrue(run.said().contains(why), run::said);
+    }
+
+    private void stayOnLoopback(String machine) {
+        run(machine, "config", "set", "quic.host", "127.0.0.1");
+        run(machine, "config", "set", "api.port=0");
+        run(machine, "config", "set", "coordinator.warmUpSeconds", "0");
+    }
+
+    private static String api(String said) {
+        return said.replaceFirst("(?s).*page and API  (\\S+).*", "$1/v1");
+    }
+
+    @Test
+    void settingsOutlastRestartsAndTheOwner() throws Exception {
+        stayOnLoopback("kitchen");
+        run("kitchen", "config", "set", "audit.percent", "100");
+        Path key = Files.writeString(directory.resolve("key"), "a-key-of-more-than-16-bytes\r\n");
+        run(
+                "kitchen",
+                "up",
+                Program.MODEL.toString(),
+                "-d",
+                "--name",
+                "kitchen",
+                "--context",
+                "64",
+                "--api-key-file",
+                key.toString());
+        refused("no other machine of \"kitchen\" computes", "kitchen", "pause");
+        run("kitchen", "down");
+        refused("does not run on this machine", "kitchen", "status");
+
+        String started = run("kitchen", "up", "--background");
+        String code = JoinIT.code(started.lines()
+                .filter(line -> line.contains("sh1-"))
+                .findFirst()
+                .orElseThrow());
+        try (var api = new Streams(api(started), 1)) {
+            assertTrue(api.swarm().has("error"), "the key is still asked for");
+        }
+        assertTrue(run("kitchen", "plan").contains("8 layers"));
+        assertTrue(run("kitchen", "verify").contains("checks of stories-q8_0.gguf passed"));
+        assertTrue(run("kitchen", "ls").startsWith("stories-q8_0.gguf"));
+        String log = run("kitchen", "logs");
+        assertEquals(
+                2, log.lines().filter(line -> line.contains("page and API")).count(), log);
+        assertFalse(log.contains("sh1-"), log);
+
+        stayOnLoopback("attic");
+        String joined = run("attic", "join", code, "--name", "attic", "--background");
+        assertEquals("64", run("attic", "config", "get", "context"));
+        refused("Set it on kitchen", "attic", "config", "set", "context", "128");
+        try (var api = new Streams(api(joined), 80)) {
+            assertTrue(run("kitchen", "pause").startsWith("kitchen rests"));
+            run("kitchen", "resume");
+            run("kitchen", "down");
+            JsonNode swarm = api.awaitSwarm(now -> now.path("ready").asBoolean()
+                    && now.at("/coordinator/name").asString("").equals("attic"));
+            assertEquals(100, swarm.at("/audits/percent").asInt(0), swarm::toString);
+            assertTrue(api.chat("{\"messages\":[{\"role\":\"user\",\"content\":\"" + "one two ".repeat(60) + "\"}]}", 9)
+                    .toString()
+                    .contains(" 64"));
+        }
+        assertTrue(run(
+                        "elsewhere",
+                        "status",
+                        "--store",
+                        directory.resolve("attic/models_cache").toString())
+                .matches("(?s).*attic +\\w{8} +coordinator .*"));
+    }
+
+    @Test
+    void anInvitationHasTheAddressThatTheMachineHasNow() throws Exception {
+        String shoal = Program.command("up").stream()
+                .takeWhile(word -> !word.equals("up"))
+                .map(word -> "'" + word + "'")
+                .collect(Collectors.joining(" "));
+        String script = """
+        %1$s up '%2$s' --no-port-mapping --no-invitation --log-level info --set coordinator.warmUpSeconds=0 2>&1 | while read -r line; do
+          case $line in
+            'page and API'*) ip address del 10.88.0.1/24 dev here; ip address add 10.88.0.7/24 dev here ;;
+            *'address is now 10.88.0.7'*) %1$s invite </dev/null ;;
+          esac
+        done""".formatted(shoal, Program.MODEL);
+        String line = program.launch("mover", BrowserPrograms.offline("sh", "-c", script))
+                .awaitLine("sh1-");
+        assertEquals(
+                List.of(Endpoint.parse("10.88.0.7:51820")),
+                InvitationCode.parse(JoinIT.code(line)).addresses());
+    }
+
+    @Test
+    void aStartThatFailsInTheBackgroundSaysWhy() throws Exception {
+        stayOnLoopback("kitchen");
+        Files.writeString(
+                Files.createDirectories(directory.resolve("kitchen/models_cache/up"))
+                        .resolve("coordinator0"),
+                "in the way");
+        refused("coordinator0", "kitchen", "up", Program.MODEL.toString(), "--background");
+    }
+
+    @Test
+    void aMemberThatCannotStandByServesAllTheSame() throws Exception {
+        stayOnLoopback("kitchen");
+        stayOnLoopback("attic");
+        var kitchen = program.start("kitchen", "up", Program.MODEL.toString());
+        Path obstacle = Files.writeString(
+                Files.createDirectories(directory.resolve("attic/models_cache/join"))
+                        .resolve("coordinator0"),
+                "in the way");
+        var attic = program.start("attic", "join", JoinIT.code(kitchen.awaitLine("sh1-")), "--log-level", "info");
+        attic.awaitLog("cannot take over as coordinator");
+        try (var api = new Streams(JoinIT.api(attic), 5)) {
+            assertFalse(api.begin(1).texts().getFirst().isEmpty());
+        }
+        Files.delete(obstacle);
+        attic.awaitLog("stands by for coordinator");
+
+        attic.kill();
+        Path note = directory.resolve("attic/models_cache/join/node/running.json");
+        Files.writeString(note, Files.readString(note).replaceFirst("\\d+", String.valueOf(kitchen.process.pid())));
+        assertTrue(run("attic", "down").contains("did not run here"), "after a reboot, another program has its number");
+    }
+}

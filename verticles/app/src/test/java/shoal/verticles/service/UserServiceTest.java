@@ -1,0 +1,63 @@
+package shoal.verticles.service;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.ByteArrayInputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import javax.xml.parsers.DocumentBuilderFactory;
+import org.junit.jupiter.api.Test;
+import org.w3c.dom.NodeList;
+
+/** A user's paths stay one word each in every system's definition. */
+class UserServiceTest {
+    private static final List<String> COMMAND =
+            List.of("/opt/a b/java", "--store", "/home/ann & <bob>/100% $HOME \"x\"\\");
+    private static final Path HOME = Path.of("home");
+
+    private static List<String> texts(byte[] xml, String element) throws Exception {
+        var factory = DocumentBuilderFactory.newInstance();
+        factory.setFeature("http://apache.org/xml/features/nonvalidating/load-external-dtd", false);
+        NodeList found = factory.newDocumentBuilder()
+                .parse(new ByteArrayInputStream(xml))
+                .getElementsByTagName(element);
+        return IntStream.range(0, found.getLength())
+                .mapToObj(index -> found.item(index).getTextContent())
+                .toList();
+    }
+
+    @Test
+    void systemd() {
+        assertEquals(
+                List.of(
+                        "ExecStart=/usr/bin/env \"/opt/a b/java\" \"--store\" \"/home/ann & <bob>/100%% $$HOME \\\"x\\\"\\\\\""),
+                new Systemd(HOME, Map.of())
+                        .definition(COMMAND)
+                        .lines()
+                        .filter(line -> line.startsWith("ExecStart"))
+                        .toList());
+        assertEquals(
+                Path.of("/xdg/systemd/user/shoal.service"),
+                new Systemd(HOME, Map.of("XDG_CONFIG_HOME", "/xdg")).file());
+    }
+
+    @Test
+    void launchd() throws Exception {
+        assertEquals(
+                COMMAND,
+                texts(new Launchd(HOME).definition(COMMAND).getBytes(StandardCharsets.UTF_8), "string")
+                        .subList(1, 4));
+    }
+
+    @Test
+    void taskScheduler() throws Exception {
+        byte[] task = new TaskScheduler(HOME, Map.of("USERDOMAIN", "R&D", "USERNAME", "ann"))
+                .definition(COMMAND)
+                .getBytes(StandardCharsets.UTF_16LE);
+        assertEquals(List.of("R&D\\ann", "R&D\\ann"), texts(task, "UserId"));
+        assertEquals(List.of("\"--store\" \"/home/ann & <bob>/100% $HOME \\\"x\\\"\\\\\""), texts(task, "Arguments"));
+    }
+}
