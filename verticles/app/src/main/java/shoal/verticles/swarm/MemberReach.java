@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -15,6 +17,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Keeps a member in touch when addresses change: it tells its own, and looks in the local network for an owner that does not answer. */
 final class MemberReach implements AddressWatch.Listener {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberReach.class);
     private static final Backoff SEARCHES = Backoff.of(Duration.ofSeconds(5), Duration.ofMinutes(2));
 
     private final MachineSettings settings;
@@ -43,6 +46,7 @@ final class MemberReach implements AddressWatch.Listener {
         } else if (System.nanoTime() - nextSearchNanos >= 0) {
             // Any host can announce anything, but only the owner's key passes the handshake.
             List<Endpoint> found = HomeNetwork.find(settings, InvitationCode.prefixOf(book.owner()));
+            LOG.debug("the owner's machine does not answer, and mDNS has it at {}", found);
             if (!found.isEmpty()) {
                 endpoints.forEach(role -> role.connect(new Contact(book.owner(), found)));
             }

@@ -63,7 +63,7 @@ public final class NearbySwarms {
         String label = label(own) + "-" + port;
         Map<String, String> text =
                 Map.of("name", printable(swarmName), "id", HexFormat.of().formatHex(ownerIdPrefix));
-        JmDNS dns = JmDNS.create(own, label);
+        JmDNS dns = open(own, label);
         try {
             dns.registerService(ServiceInfo.create(TYPE, label, port, 0, 0, text));
         } catch (IOException | RuntimeException failed) {
@@ -90,8 +90,7 @@ public final class NearbySwarms {
         Subnet subnet = subnetOf(own);
         var all = new LinkedHashMap<String, Found>();
         var enough = new CountDownLatch(1);
-        JmDNS dns =
-                JmDNS.create(own, label(own) + "-p" + ProcessHandle.current().pid());
+        JmDNS dns = open(own, label(own) + "-p" + ProcessHandle.current().pid());
         try {
             dns.addServiceListener(TYPE, new ServiceListener() {
                 @Override
@@ -160,6 +159,11 @@ public final class NearbySwarms {
     /** The machine's own host name is not used: the system's responder answers for it, and it need not be told. */
     private static String label(InetAddress own) {
         return "shoal-" + own.getHostAddress().replace('.', '-');
+    }
+
+    /** jmDNS asks for the address's name. Where the name server does not answer, that would take longer than a search. */
+    private static JmDNS open(InetAddress own, String label) throws IOException {
+        return JmDNS.create(InetAddress.getByAddress(label, own.getAddress()), label);
     }
 
     private static Subnet subnetOf(InetAddress own) throws IOException {
