@@ -2,7 +2,7 @@ package shoal.codec.pipeline;
 
 import java.time.Duration;
 
-/** Decides how long a new swarm generates tokens for its JIT compilers before it takes requests. */
+/** Decides how long a new swarm generates tokens for its JIT compilers, if no request comes. */
 public final class WarmUpBudget {
     /** A smaller model has given a whole cold answer before a warm-up would be over. */
     private static final long LEAST_MODEL_BYTES = 64_000_000;

@@ -88,6 +88,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private Set<NodeId> watched = Set.of();
     private boolean places;
     private boolean isWarm;
+
+    /** Whether the trial has passed, and only warms up. */
+    private boolean warms;
+
     private boolean knowsRivals;
     private String waitingReason = "";
     private long takesOverUntilNanos = Long.MIN_VALUE;
@@ -135,10 +139,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                             ? "its model's working coordinator, and is still looking for it."
                             : "coordinator " + leader.toShortHex() + ".");
         }
-        return "the swarm is not ready: "
-                + (trial != null && !trial.isOver() && trial.hasWarmedUp()
-                        ? "it waits for its warm-up to end, which takes a few seconds."
-                        : upkeep.whyNotReady());
+        return "the swarm is not ready: " + upkeep.whyNotReady();
     }
 
     /** Why no request can go on until a node joins; empty if that is not so. */
@@ -211,6 +212,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             when accepting() == null ->
                 effects.add(new EngineEffect.Tell(
                         request.id(), new RequestEvent.Failed(ErrorCode.NOT_READY, whyNotReady())));
+            case EngineInput.Submit request -> {
+                endWarmUp();
+                tellEngine(request);
+            }
             case EngineInput.FollowerCame(NodeId follower)
             when engine == null -> effects.add(new EngineEffect.DropFollower(follower));
             case EngineInput.Disconnected gone -> {
@@ -438,6 +443,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 withPipeline(route, pipeline -> tellEngine(new EngineInput.Move(pipeline, false)));
             case UpkeepEffect.Use use -> use(use);
             case UpkeepEffect.Suspend(Way route, String why) -> {
+                endWarmUp();
                 if (engine != null && engine.isAt(route.epoch())) {
                     tellEngine(new EngineInput.Suspend(why));
                 }
@@ -466,16 +472,27 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         action.accept(pipeline);
     }
 
+    private void endWarmUp() {
+        if (warms) {
+            closeTrial();
+        }
+    }
+
     private void closeTrial() {
+        warms = false;
         if (trial != null) {
-            isWarm |= trial.hasWarmedUp();
+
             trial.close();
             trial = null;
         }
     }
 
     private void use(UpkeepEffect.Use use) {
-        closeTrial();
+        warms = trial != null && trial.warmsUp(use.way().epoch());
+        isWarm = true;
+        if (!warms) {
+            closeTrial();
+        }
         chosen = use;
         if (engine != null && engine.standsAt(use.way().epoch())) {
             announce(use.way().epoch());

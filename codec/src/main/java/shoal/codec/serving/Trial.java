@@ -15,8 +15,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 
 /**
- * Tries a pipeline before a request depends on it, with an engine of its own: one canary token passes all stages. A swarm's first
- * pipeline then generates for a while, so that its first answer does not share the cores with JIT compilers. An embedding model reads
+ * Tries a pipeline before a request depends on it, with an engine of its own: one canary token passes all stages. A swarm's first pipeline then goes on generating for the JIT compilers, until the first request comes. An embedding model reads
  * the canary as a text of one token.
  */
 final class Trial {
@@ -73,13 +72,9 @@ final class Trial {
         return engine.number();
     }
 
-    boolean isOver() {
-        return over;
-    }
-
-    /** Whether the canary has passed, and the warm-up has had its turn. */
-    boolean hasWarmedUp() {
-        return budget != null;
+    /** Whether the canary has passed this epoch's pipeline, and the warm-up has begun. */
+    boolean warmsUp(Epoch epoch) {
+        return budget != null && pipeline.epoch().equals(epoch);
     }
 
     void feed(EngineInput input) {
@@ -128,34 +123,42 @@ final class Trial {
     }
 
     private void goOn() {
+        if (over) {
+            return;
+        }
         long now = clock.getAsLong();
-        if (warmUp != null && budget == null) {
+        boolean isCanary = budget == null;
+        if (warmUp != null && isCanary) {
             budget = new WarmUpBudget(warmUp.modelBytes(), warmUp.most(), now);
             untilNanos = now + 2 * warmUp.most().toNanos();
         }
         if (warmUp == null || budget == null || budget.isSpent(now) || answers == MOST_WARM_UP_ANSWERS) {
-            end(new UpkeepInput.Passed(pipeline.epoch()));
-            return;
+            close();
+        } else {
+            warmUp(warmUp);
         }
+        if (isCanary) {
+            result.accept(new UpkeepInput.Passed(pipeline.epoch()));
+        }
+    }
+
+    private void warmUp(Coordinator.WarmUp wanted) {
         if (answers++ == 0) {
             out.accept(new EngineEffect.Note(
-                    false, "warming up for " + warmUp.most().toSeconds() + " s at most (coordinator.warmUpSeconds)"));
+                    false,
+                    "warming up until the first request, for " + wanted.most().toSeconds()
+                            + " s at most (coordinator.warmUpSeconds)"));
         }
-        generate(warmUp.prompt(), Coordinator.WarmUp.ANSWER_TOKENS);
+        generate(wanted.prompt(), Coordinator.WarmUp.ANSWER_TOKENS);
     }
 
-    /** A warm-up never fails: a pipeline that has passed its canary may just have too short a context for it. */
+    /** A warm-up just ends: a pipeline that has passed its canary may have too short a context for it. */
     private void fail(String why) {
-        end(
-                budget == null
-                        ? new UpkeepInput.NotPassed(pipeline.epoch(), why)
-                        : new UpkeepInput.Passed(pipeline.epoch()));
-    }
-
-    private void end(UpkeepInput outcome) {
         if (!over) {
             close();
-            result.accept(outcome);
+            if (budget == null) {
+                result.accept(new UpkeepInput.NotPassed(pipeline.epoch(), why));
+            }
         }
     }
 

@@ -61,6 +61,7 @@ public final class Cluster {
     final SimStreams streams;
     final List<SimHost> hosts = new ArrayList<>();
     final ModelParts parts;
+    final boolean warmsUp;
 
     /** Whether coordinators have been told of the first machine's inexact helpers. */
     boolean mayBeHelped;
@@ -81,6 +82,7 @@ public final class Cluster {
         simulation = Simulation.of(seed);
         random = simulation.random("cluster", 0);
         scenario = Scenario.draw(simulation.random("scenario", 0));
+        warmsUp = simulation.random("warm-up", 0).nextInt(8) == 0;
         streams = new SimStreams(simulation, scenario.hosts().size(), scenario.mostDelayMicros());
         scenario.hosts().forEach(spec -> hosts.add(new SimHost(this, hosts.size(), spec)));
         hosts.forEach(host -> byId.put(host.id, host));

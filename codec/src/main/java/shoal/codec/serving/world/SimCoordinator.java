@@ -66,7 +66,10 @@ final class SimCoordinator extends SimSurroundings {
                 scenario.has(Scenario.Trait.DRAFT_MODEL),
                 scenario.has(Scenario.Trait.PREFIXES) ? 0 : Integer.MAX_VALUE,
                 new EngineSettings.Auditing(scenario.audits(), 8, scenario.has(Scenario.Trait.HELD_AUDITS)));
-        state = new Coordinator(new Coordinator.Settings(engine, new Upkeep.Settings(1, true, null), null), this);
+        var warmUp = cluster.warmsUp
+                ? new Coordinator.WarmUp(List.of(1, 2, 3), Long.MAX_VALUE, Duration.ofSeconds(4))
+                : null;
+        state = new Coordinator(new Coordinator.Settings(engine, new Upkeep.Settings(1, true, null), warmUp), this);
         nodes = new SimPlacement(host, this);
         journals = new SimJournals(host, this);
         calls = new SimStageCalls(host, this);

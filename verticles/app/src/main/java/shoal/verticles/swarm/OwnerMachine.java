@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalDouble;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -15,12 +14,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
-import shoal.codec.command.Command;
-import shoal.codec.command.Result;
 import shoal.codec.member.Roster;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.Blocking;
@@ -38,8 +34,6 @@ import shoal.verticles.store.StoredFile;
 public final class OwnerMachine implements AutoCloseable {
     /** Each one stands in every invitation, and a role registers at eight at most. */
     public static final int MAX_NAMED_RELAYS = 3;
-
-    private static final int MEASURED_TOKENS = 48;
 
     /** The coordinator gets this long to place layers here, before the rest of an arriving model is fetched. */
     private static final Duration LAYERS_FIRST = Duration.ofSeconds(3);
@@ -222,31 +216,6 @@ public final class OwnerMachine implements AutoCloseable {
                                 "The relay " + relay + " cannot be used, and is tried again: " + failure.getMessage())))
                 .filter(trouble -> !trouble.isEmpty())
                 .toList();
-    }
-
-    /**
-     * Times a short answer, for a few seconds at most where a token takes less than one. It blocks.
-     *
-     * @return tokens a second; empty for a model that generates nothing, or that another machine coordinates
-     */
-    public OptionalDouble measure(String model) {
-        RoleProcess coordinator = roles.coordinators().get(model);
-        if (coordinator == null) {
-            return OptionalDouble.empty();
-        }
-        try {
-            CommandBus bus = coordinator.running().bus();
-            return OptionalDouble.of(rate(bus, (int) Math.clamp(4 * rate(bus, 1), 3, MEASURED_TOKENS)));
-        } catch (CommandBus.LocalFailure cannot) {
-            return OptionalDouble.empty();
-        }
-    }
-
-    private static double rate(CommandBus bus, int tokens) {
-        long begun = System.nanoTime();
-        Result.Generated answer = Blocking.await(
-                bus.ask(Addresses.GENERATE, new Command.Generate("Once upon a time", tokens, Sampling.GREEDY)));
-        return Math.max(1, answer.tokens().size()) * 1e9 / (System.nanoTime() - begun);
     }
 
     /** Calls the listener when a pipeline stands anew, or requests begin to wait. */

@@ -174,7 +174,7 @@ final class JoinIT {
         Path second = Files.copy(Program.MODEL, directory.resolve("tales.gguf"));
         Files.write(second, new byte[32], StandardOpenOption.APPEND);
         var kitchen = start("kitchen", "up", Program.MODEL.toString(), second.toString(), "--private");
-        kitchen.awaitLine("tales.gguf is ready on this machine alone: ");
+        kitchen.awaitLine("tales.gguf is ready on this machine alone");
         try (var api = new Streams(api(kitchen), 5, false, "tales.gguf")) {
             assertFalse(api.begin(1).texts().getFirst().isEmpty());
         }

@@ -6,7 +6,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -44,7 +43,6 @@ final class OwnerConsole {
     private final boolean invites;
     private final Semaphore news = new Semaphore(0);
     private final Map<String, String> said = new HashMap<>();
-    private final Set<String> measured = new HashSet<>();
     private final Set<String> arrived = new HashSet<>();
     private long nextArrivalNanos = System.nanoTime();
     private Roster roster;
@@ -160,9 +158,7 @@ final class OwnerConsole {
                 out.show("loading " + name);
             }
             if ((isReady || troubles || waitsForMachines) && !state.equals(said.put(name, state))) {
-                String line = (roster.charter().models().size() > 1 ? name + " is " : "")
-                        + state
-                        + (isReady ? speed(name) : "");
+                String line = (roster.charter().models().size() > 1 ? name + " is " : "") + state;
                 out.println(ErrorLine.printable(line));
             }
         }
@@ -185,16 +181,6 @@ final class OwnerConsole {
                 : serving.stream()
                         .map(node -> StatusText.name(node) + " (layers " + StatusText.layers(node.path("stages")) + ")")
                         .collect(Collectors.joining(", "));
-    }
-
-    /** Only a model's first line has it, because a later measurement would compete with the users' requests. */
-    private String speed(String model) {
-        if (!measured.add(model)) {
-            return "";
-        }
-        return machine.measure(model).stream()
-                .mapToObj(rate -> String.format(Locale.ROOT, rate < 10 ? ": %.1f tokens/s" : ": %.0f tokens/s", rate))
-                .collect(Collectors.joining());
     }
 
     private void tellMembers() {
