@@ -32,6 +32,9 @@ final class OwnerConsole {
     /** A model that is slow to load, or needs more machines, must not hold the invitation back. */
     private static final Duration INVITATION_DELAY = Duration.ofSeconds(15);
 
+    /** A coordinator that has just started waits for the node beside it too, which is no news. */
+    private static final Duration OWN_NODE_DELAY = Duration.ofSeconds(4);
+
     private static final Duration POLL = Duration.ofSeconds(1);
 
     private static final Duration ARRIVAL_INTERVAL = Duration.ofSeconds(10);
@@ -49,6 +52,7 @@ final class OwnerConsole {
 
     private boolean waitsForMachines;
     private boolean hasStarted;
+    private long waitsSinceNanos = System.nanoTime();
 
     OwnerConsole(OwnerMachine machine, SwarmBook book, StatusLine out, boolean invites) {
         this.out = out;
@@ -144,6 +148,7 @@ final class OwnerConsole {
     /** Prints what has changed, and returns whether all models are ready. */
     private boolean tellModels(boolean troubles) {
         int ready = 0;
+        boolean waitsForNodes = false;
         for (JsonNode model : Blocking.await(view.models())) {
             String name = model.path("model").asString("");
             String stages = stages(model);
@@ -151,7 +156,8 @@ final class OwnerConsole {
             String state = isReady
                     ? "ready on " + stages
                     : "not ready: " + model.path("reason").asString("").replaceFirst("^the swarm is not ready: ", "");
-            waitsForMachines |= model.path("waits_for_nodes").asBoolean(false);
+            waitsForNodes |= model.path("waits_for_nodes").asBoolean(false);
+            waitsForMachines |= waitsForNodes && System.nanoTime() - waitsSinceNanos > OWN_NODE_DELAY.toNanos();
             if (isReady) {
                 ready++;
             } else if (!hasStarted) {
@@ -162,6 +168,7 @@ final class OwnerConsole {
                 out.println(ErrorLine.printable(line));
             }
         }
+        waitsSinceNanos = waitsForNodes ? waitsSinceNanos : System.nanoTime();
         return ready >= roster.charter().models().size();
     }
 
