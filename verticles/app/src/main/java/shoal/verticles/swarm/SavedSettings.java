@@ -3,6 +3,7 @@ package shoal.verticles.swarm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -31,9 +32,20 @@ public record SavedSettings(Path file, SortedMap<String, JsonNode> values) {
         Path file = store.resolve(NAME);
         var values = new TreeMap<String, JsonNode>();
         if (Files.exists(file)) {
-            parse(file).forEachEntry(values::put);
+            flatten("", parse(file), values);
         }
         return new SavedSettings(file, values);
+    }
+
+    /** A user may write sections, as in a profile. */
+    private static void flatten(String prefix, JsonNode section, Map<String, JsonNode> values) {
+        section.forEachEntry((name, value) -> {
+            if (value.isObject()) {
+                flatten(prefix + name + ".", value, values);
+            } else {
+                values.put(prefix + name, value);
+            }
+        });
     }
 
     private static JsonNode parse(Path file) throws IOException {

@@ -108,9 +108,8 @@ public final class LsCommand implements Callable<Integer> {
                 own,
                 catalog.root(),
                 catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
-        var stores = new ArrayList<>(catalog.storesBelow());
-        stores.removeIf(_ -> Files.exists(catalog.root().resolve("swarm.json"))); // Those are its roles' own.
-        for (Path below : stores) {
+        boolean isOfMachine = Files.exists(catalog.root().resolve("swarm.json")); // Then those below are its roles'.
+        for (Path below : isOfMachine ? List.<Path>of() : catalog.storesBelow()) {
             System.out.println("another store lies below: shoal ls --store " + below);
         }
         if (withOthers) {

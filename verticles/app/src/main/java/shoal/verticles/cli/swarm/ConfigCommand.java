@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -97,7 +98,10 @@ public final class ConfigCommand implements Callable<Integer> {
         machine = store.findIfAny().orElse(null);
         SavedSettings saved = SavedSettings.read(machine == null ? store.root() : machine.path());
         switch (action) {
-            case LIST -> list(saved);
+            case LIST -> {
+                list(saved);
+                check(saved::applyTo);
+            }
             case GET -> {
                 JsonNode value = value(saved, key(given.getFirst()));
                 System.out.println(value.isString() && !json ? value.asString() : value.toString());
@@ -210,13 +214,17 @@ public final class ConfigCommand implements Callable<Integer> {
                         : paths;
     }
 
+    private void check(Consumer<ProfileReader> keys) {
+        new MachineSettings(store.root(), "", "", keys).checkKeys();
+    }
+
     private void change(SavedSettings saved, String key, @Nullable JsonNode value) throws IOException {
         if (value != null) {
             if (machine != null && !machine.book().isOwner() && SettingScope.of(key) == SettingScope.SWARM) {
                 throw new ProfileException(key + " holds for the whole swarm. Set it on "
                         + machine.book().roster().owner().name() + ", which owns it.");
             }
-            new MachineSettings(store.root(), "", "", reader -> reader.option("config set", key, value)).checkKeys();
+            check(reader -> reader.option("config set", key, value));
         }
         SavedSettings changed = saved.with(key, value);
         changed.write();

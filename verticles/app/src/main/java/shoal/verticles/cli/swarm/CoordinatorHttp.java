@@ -45,7 +45,7 @@ public final class CoordinatorHttp {
 
     /** Takes the address and the key of the machine that runs here, unless an address is named. Returns whether there is an address now. */
     boolean isNamedOrRuns() throws IOException {
-        if (at == null && store.findIfAny().orElse(null) instanceof MachineStore machine) {
+        if (at == null && store.findIfAny().orElse(null) instanceof MachineStore machine && machine.isRunning()) {
             JsonNode told = machine.give(Orders.order("page"));
             if (!told.path("page").isString()) {
                 throw new IOException("this machine may not ask \"" + machine.swarmName() + "\". Run this on "

@@ -38,13 +38,9 @@ public final class DownCommand implements Callable<Integer> {
         }
         var out = new StatusLine();
         out.show("ending");
-        // A process whose parent never asks for its exit code counts as alive, but its store is free.
-        while (process.isAlive()
-                && Orders.process(machine.path()).filter(process::equals).isPresent()) {
+        // A process whose parent never asks for its exit code stays alive, but has no command any more.
+        while (process.isAlive() && process.info().command().isPresent()) {
             Thread.sleep(50);
-        }
-        for (int i = 0; i < 60 && process.isAlive(); i++) {
-            Thread.sleep(50); // Its other roles and its ports follow.
         }
         out.show("");
         return true;

@@ -94,9 +94,9 @@ public final class PlanCommand implements Callable<Integer> {
                     .valueToTree(
                             ImaginedSwarm.read(machines).plan(Models.resolve(name), wish == null ? 0 : wish, context)));
         } else {
-            throw new IOException(
-                    "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model and machines "
-                            + "with MODEL --nodes FILE.");
+            throw new IOException((imagined || door.isNamed() ? "" : "no swarm runs here; ")
+                    + "name a running swarm with --at URL or --bootstrap HOST:PORT, or a model and machines "
+                    + "with MODEL --nodes FILE.");
         }
         var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         for (JsonNode plan : plans) {
