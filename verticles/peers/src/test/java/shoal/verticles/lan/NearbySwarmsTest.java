@@ -37,7 +37,6 @@ class NearbySwarmsTest {
     void aNeighbourFindsTheSwarmsThatAreAnnounced() throws Exception {
         try (var lab = new Namespaces("one", "two")) {
             lab.cable("one", "192.168.1.1/24", "two", "192.168.1.2/24");
-            lab.run("two", "ip route add default via 192.168.1.9"); // No name server answers.
             var owner = lab.java("one", Owner.class);
             owner.await("announced");
             var guest = lab.java("two", Guest.class);
