@@ -90,9 +90,9 @@ final class OwnerConsole {
         tellReach(ErrorLine.printable(machine.router())); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
+        out.println("page and API  " + machine.page());
         out.println(
                 "OpenAI's clients take " + machine.page() + "/v1; Anthropic's and Ollama's take the page's address.");
-        out.println("page and API  " + machine.page());
         if (invites) {
             InvitationText.printFirst(
                     new SwarmOwner(book)

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.Local;
@@ -46,6 +48,7 @@ import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.push.PushVerticle;
+import shoal.verticles.store.ShardStore;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -659,12 +662,20 @@ class SwarmCommandsTest {
                 == 0);
         assertTrue(Files.exists(file), "what lies elsewhere is only forgotten");
         refused("is no directory", "ls", "--store", directory.resolve("none").toString());
-        Path joined = Files.createDirectories(directory.resolve("join/node"));
+        Path joined =
+                Files.createDirectories(directory.resolve("join/node/shards")).resolve("layers.gguf");
+        Files.copy(file, joined);
+        try (ShardStore store =
+                ShardStore.open(directory.resolve("join/node"), joined.resolveSibling("."), BlockHasher.plain())) {
+            store.scan(store.shardsDirectory(), (path, failure) -> fail(path + ": " + failure));
+        }
         out.reset();
         assertEquals(0, Main.run(new String[] {"ls", "--store", directory.toString()}));
         String said = out.toString(StandardCharsets.UTF_8);
-        assertTrue(said.contains("shoal ls --store " + joined), said);
+        assertTrue(said.startsWith("layers.gguf") && said.contains("1 file, "), said);
         assertTrue(said.contains("shoal ls --store " + root.toRealPath() + System.lineSeparator()), said);
+        run("rm", "--store", directory.toString(), "layers.gguf", "--json");
+        assertFalse(Files.exists(joined));
     }
 
     @Test
