@@ -256,7 +256,7 @@ final class RoutesTest {
     }
 
     @Test
-    void aImageThatTheModelCannotSeeBlocksOnlyItsOwnMessage() throws Exception {
+    void anImageThatTheModelCannotSeeBlocksOnlyItsOwnMessage() throws Exception {
         String body = "{'stream':false,'max_tokens':1,'messages':[{'role':'user','content':'a','images':['AAAA']}%s]}";
         assertError(400, "/error", "picture 1", send("/api/chat", body.formatted("")));
         assertError(

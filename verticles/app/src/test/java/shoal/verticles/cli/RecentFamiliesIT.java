@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -140,7 +141,7 @@ final class RecentFamiliesIT {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
-    void anAnswerAboutAImageSurvivesItsLastStageAndItsFirst(int family) throws Exception {
+    void anAnswerAboutAnImageSurvivesItsLastStageAndItsFirst(int family) throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(family, model);
         Path seeds = program.seeds(model, 2);
@@ -179,12 +180,13 @@ final class RecentFamiliesIT {
                 .POST(HttpRequest.BodyPublishers.ofString(body.toString()))
                 .build();
         var chunks = new ArrayList<JsonNode>();
-        try (var http =
-                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {
-            Iterator<String> lines = http.send(request, HttpResponse.BodyHandlers.ofLines())
-                    .body()
-                    .filter(line -> line.startsWith("data: {"))
-                    .iterator();
+        try (var http = HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .build();
+                Stream<String> response =
+                        http.send(request, HttpResponse.BodyHandlers.ofLines()).body()) {
+            Iterator<String> lines =
+                    response.filter(line -> line.startsWith("data: {")).iterator();
             while (lines.hasNext()) {
                 chunks.add(Program.JSON.readTree(lines.next().substring("data: ".length())));
                 if (lost >= 0 && chunks.size() == 20) {
@@ -203,7 +205,7 @@ final class RecentFamiliesIT {
     }
 
     @Test
-    void theChatTakesAImage() throws Exception {
+    void theChatTakesAnImage() throws Exception {
         Path model = directory.resolve("models/seeing.gguf");
         JsonNode reference = TinyModels.writeSeeing(2, model).at("/prompts/1");
         Program.Running chat = program.start("chat", "chat", "--model", model.toString(), "--json", "--tokens", "24");
@@ -258,10 +260,8 @@ final class RecentFamiliesIT {
 
     /** The stages of the coordinator's last pipeline. Asking it could take as long as an answer does. */
     private List<Program.Running> stages(Program.Running coordinator) {
-        String last = coordinator
-                .said()
-                .lines()
-                .filter(line -> line.contains(" ready: "))
+        String last = coordinator.errors().stream()
+                .filter(line -> line.contains("INFO  ready: "))
                 .toList()
                 .getLast();
         return Pattern.compile("@(\\p{XDigit}+)")
