@@ -382,9 +382,7 @@ class GroupTest {
                         };
                         List<float[]> alone = work.apply(chain);
                         boolean died = true;
-                        // Two families lose it at each message, and the others at every fifth.
-                        int step = List.of("llama-tiny", "qwen35moe-tiny").contains(name) ? 1 : 5;
-                        for (int message = name.length() % step; died; message += step) {
+                        for (int message = 0; died; message++) {
                             try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
                                 QueueMesh victim = group.meshes.get(1 + message % 2);
                                 victim.dieAt(message);

@@ -47,15 +47,14 @@ record EarlierVersion(Path checkout) {
         return new EarlierVersion(checkout);
     }
 
-    /** The words that start one of its machines. Compiling its vector kernels would cost far more than a test computes. */
+    /** The words that start it as a user would. */
     List<String> command(String... arguments) {
         return Stream.concat(
                         Stream.of(
                                 Program.command("node").getFirst(),
-                                "-XX:TieredStopAtLevel=1",
                                 "-jar",
                                 checkout.resolve("finished.jar").toString()),
-                        Stream.concat(Stream.of(arguments), Stream.of("--set", "compute.kernels=scalar")))
+                        Stream.of(arguments))
                 .toList();
     }
 

@@ -40,7 +40,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** Models with recurrent states, sliding windows, wide rows and draft blocks, on nodes in processes of their own. */
 @Tag("slow")
 final class RecentFamiliesIT {
-
     private static final int STREAMS = 3;
     private static final int TOKENS = 2000;
 
@@ -56,7 +55,6 @@ final class RecentFamiliesIT {
     private final Map<String, Program.Running> nodes = new HashMap<>();
     private Program program;
     private String bootstrap;
-    private boolean eventBus = true;
 
     @BeforeEach
     void open() {
@@ -114,7 +112,6 @@ final class RecentFamiliesIT {
                                 model.path("name").asString() + "-");
             }
         }
-        eventBus = false; // Each model has a coordinator of its own, which would have to start Hazelcast.
         start(directory.resolve("seeds"), 3);
         for (JsonNode model : models) {
             String name = model.path("name").asString();
@@ -223,19 +220,11 @@ final class RecentFamiliesIT {
     }
 
     private void start(Path seeds, int count) {
-        bootstrap = program.role(
-                        "rendezvous",
-                        "rendezvous",
-                        "--port",
-                        "0",
-                        "--set=cluster.eventBus=" + eventBus,
-                        "--seed-dir",
-                        seeds.toString())
+        bootstrap = program.role("rendezvous", "rendezvous", "--port", "0", "--seed-dir", seeds.toString())
                 .awaitReady()
                 .toString();
         for (int i = 0; i < count; i++) {
-            var node = program.role(
-                    "node" + i, "node", "--port", "0", "--set=cluster.eventBus=" + eventBus, "--bootstrap", bootstrap);
+            var node = program.role("node" + i, "node", "--port", "0", "--bootstrap", bootstrap);
             nodes.put(node.awaitEvent("ready").path("id").asString(), node);
         }
     }
@@ -247,7 +236,6 @@ final class RecentFamiliesIT {
                 "coordinator",
                 "--port",
                 "0",
-                "--set=cluster.eventBus=" + eventBus,
                 "--bootstrap",
                 bootstrap,
                 "--set",

@@ -27,7 +27,7 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Trained models are free to call tools, and every call that they write comes back through two APIs. What they wrote is taken
+ * Trained models are free to call tools, and every call that they write comes back through each API. What they wrote is taken
  * from the tokens that come with log probabilities, and searched with a JSON parser alone. All tasks begin with the same tokens
  * and are asked side by side, so that a model computes their beginning once and their answers in batches.
  */
@@ -179,15 +179,12 @@ final class TrainedCallsIT {
             assertTrue(withCalls >= 15, () -> "too few calls to prove anything: " + written);
 
             for (Api api : Api.values()) {
-                // Each answer is computed anew, so the other APIs share the tasks.
-                List<String> tasks = TASKS.stream()
-                        .filter(task -> api == Api.CHAT || TASKS.indexOf(task) % 3 + 1 == api.ordinal())
-                        .toList();
-                List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, tasks);
-                for (int i = 0; i < tasks.size(); i++) {
-                    String text = written.get(TASKS.indexOf(tasks.get(i)));
+                List<JsonNode> answers = api == Api.CHAT ? chats : ask(http, url, api, TASKS);
+                for (int i = 0; i < TASKS.size(); i++) {
                     assertEquals(
-                            callsIn(text), api.calls(answers.get(i)), api + ": " + text + " came as " + answers.get(i));
+                            callsIn(written.get(i)),
+                            api.calls(answers.get(i)),
+                            api + ": " + written.get(i) + " came as " + answers.get(i));
                 }
             }
         }
