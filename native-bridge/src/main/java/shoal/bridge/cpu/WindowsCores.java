@@ -2,19 +2,16 @@ package shoal.bridge.cpu;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.SymbolLookup;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.TreeMap;
+import shoal.bridge.library.Windows;
 
 /** Counts performance cores by kernel32. */
 final class WindowsCores {
     private static final int RELATION_PROCESSOR_CORE = 0;
-    private static final MemorySegment CURRENT_PROCESS = MemorySegment.ofAddress(-1);
 
     // Offsets in a SYSTEM_LOGICAL_PROCESSOR_INFORMATION_EX that describes a core.
     private static final int SIZE = 4;
@@ -28,25 +25,16 @@ final class WindowsCores {
 
     static int count() throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            SymbolLookup kernel = SymbolLookup.libraryLookup("kernel32", arena);
             MemorySegment cores = arena.allocate(BUFFER_BYTES, Long.BYTES);
             MemorySegment length = arena.allocateFrom(ValueLayout.JAVA_INT, BUFFER_BYTES);
             MemorySegment own = arena.allocate(ValueLayout.JAVA_LONG);
             MemorySegment all = arena.allocate(ValueLayout.JAVA_LONG);
-            if (!call(
-                            kernel,
-                            "GetLogicalProcessorInformationEx",
-                            ValueLayout.JAVA_INT,
-                            RELATION_PROCESSOR_CORE,
-                            cores,
-                            length)
-                    || !call(kernel, "GetProcessAffinityMask", ValueLayout.ADDRESS, CURRENT_PROCESS, own, all)) {
+            if (Windows.kernel32("GetLogicalProcessorInformationEx", RELATION_PROCESSOR_CORE, cores, length) == 0
+                    || Windows.kernel32("GetProcessAffinityMask", Windows.currentProcess(), own, all) == 0) {
                 return 0;
             }
             return count(
                     cores.asByteBuffer().limit(length.get(ValueLayout.JAVA_INT, 0)), own.get(ValueLayout.JAVA_LONG, 0));
-        } catch (Throwable failure) {
-            throw new IOException("kernel32 does not list the cores", failure);
         }
     }
 
@@ -60,15 +48,5 @@ final class WindowsCores {
             }
         }
         return coresOfClass.isEmpty() ? 0 : coresOfClass.lastEntry().getValue();
-    }
-
-    /** Both functions take a value and two pointers. */
-    private static boolean call(SymbolLookup kernel, String function, ValueLayout first, Object... arguments)
-            throws Throwable {
-        var descriptor = FunctionDescriptor.of(ValueLayout.JAVA_INT, first, ValueLayout.ADDRESS, ValueLayout.ADDRESS);
-        return (int) Linker.nativeLinker()
-                        .downcallHandle(kernel.findOrThrow(function), descriptor)
-                        .invokeWithArguments(arguments)
-                != 0;
     }
 }

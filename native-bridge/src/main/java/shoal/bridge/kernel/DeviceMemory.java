@@ -8,6 +8,14 @@ package shoal.bridge.kernel;
 public record DeviceMemory(long bytes, boolean dedicated) {
     public static final DeviceMemory NONE = new DeviceMemory(0, true);
 
+    /**
+     * What a GPU of this size leaves to the desktop: a quarter up to 1 GiB, and a tenth of a large one up to 2 GiB. When a GPU is full,
+     * Windows silently spills into the host's memory, which is far slower.
+     */
+    public static long desktopReserve(long totalBytes) {
+        return Math.min(totalBytes / 4, Math.clamp(totalBytes / 10, 1L << 30, 2L << 30));
+    }
+
     DeviceMemory plus(DeviceMemory other) {
         return new DeviceMemory(bytes + other.bytes, dedicated && other.dedicated);
     }

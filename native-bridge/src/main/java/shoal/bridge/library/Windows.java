@@ -35,8 +35,12 @@ public final class Windows {
         }
     }
 
+    public static MemorySegment currentProcess() {
+        return MemorySegment.ofAddress(-1);
+    }
+
     /** @param arguments integers and segments */
-    static int kernel32(String function, Object... arguments) throws IOException {
+    public static int kernel32(String function, Object... arguments) throws IOException {
         return (int) call("kernel32", function, ValueLayout.JAVA_INT, arguments);
     }
 

@@ -7,13 +7,10 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import shoal.bridge.kernel.DeviceInfo;
+import shoal.bridge.kernel.DeviceMemory;
 
 /** What the devices of all drivers have in common: accounts of buffers, and kernels that are compiled once. */
 public abstract class DriverDevice implements Device {
-    /** A GPU keeps this part of its memory for the desktop. When it is full, Windows spills to RAM without a word, which is far slower. */
-    private static final int RESERVED_PART = 4;
-
-    private static final long MOST_RESERVED_BYTES = 1L << 30;
 
     private final DeviceInfo info;
     private final Map<KernelUnit, MemorySegment> modules = new HashMap<>();
@@ -65,7 +62,7 @@ public abstract class DriverDevice implements Device {
 
     @Override
     public final long freeBytes() {
-        long reserve = info.processor() ? 0 : Math.min(MOST_RESERVED_BYTES, info.memoryBytes() / RESERVED_PART);
+        long reserve = info.processor() ? 0 : DeviceMemory.desktopReserve(info.memoryBytes());
         return Math.max(0, unusedBytes() - reserve);
     }
 

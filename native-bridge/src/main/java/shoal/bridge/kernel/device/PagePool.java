@@ -1,22 +1,17 @@
 package shoal.bridge.kernel.device;
 
 import java.lang.foreign.MemorySegment;
-import java.util.ArrayDeque;
-import java.util.Arrays;
-import java.util.Deque;
 import java.util.List;
 import java.util.stream.IntStream;
-import shoal.bridge.kernel.BlockPool;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.StageLostException;
-import shoal.codec.base.Bounds;
 
 /**
  * The pages, or states, of all sequences of a stage, with one buffer for each part of the cache. It grows and never
  * shrinks; growing copies the contents on the device. The device's lock guards it.
  */
-final class PagePool implements BlockPool<Integer>, DeviceResource {
+final class PagePool extends NumberedBlocks implements DeviceResource {
     static final int PAGE_POSITIONS = CacheShape.PAGE_POSITIONS;
 
     private static final int FIRST_PAGES = 8;
@@ -31,10 +26,7 @@ final class PagePool implements BlockPool<Integer>, DeviceResource {
     private final CachePart.Pool pool;
     private final int[] parts;
     private final DeviceBuffer[] layers;
-    private final Deque<Integer> free = new ArrayDeque<>();
-    private int[] holders = new int[0];
     private int pages;
-    private boolean closed;
 
     PagePool(Device device, CacheShape shape, CachePart.Pool pool) {
         this.device = device;
@@ -60,12 +52,12 @@ final class PagePool implements BlockPool<Integer>, DeviceResource {
 
     /** Makes sure that so many pages can be taken. @throws DeviceException if they do not fit; the pool is then as it was */
     void reserve(int count) {
-        if (count <= free.size()) {
+        if (count <= pages - used()) {
             return;
         }
         // A state is as large as hundreds of pages, so few are allocated in advance.
         long ample = pool == CachePart.Pool.STATES ? pages + pages / 4 : Math.max(FIRST_PAGES, 2L * pages);
-        long needed = (long) pages - free.size() + count;
+        long needed = (long) used() + count;
         if (needed > largestCount()) {
             throw new IllegalArgumentException(
                     amount(needed) + " do not fit " + device.info().id() + ", whose buffers have at most "
@@ -88,10 +80,7 @@ final class PagePool implements BlockPool<Integer>, DeviceResource {
             }
             layers[layer] = after;
         }
-        for (int page = pages; page < grown; page++) {
-            free.addLast(page);
-        }
-        holders = Arrays.copyOf(holders, grown);
+
         pages = grown;
     }
 
@@ -120,29 +109,14 @@ final class PagePool implements BlockPool<Integer>, DeviceResource {
     @Override
     public Integer take() {
         reserve(1);
-        int page = free.removeFirst();
-        holders[page] = 1;
-        return page;
+        return super.take();
     }
 
     @Override
-    public Integer share(Integer page) {
-        holders[page]++;
-        return page;
-    }
-
-    @Override
-    public boolean isShared(Integer page) {
-        return holders[page] > 1;
-    }
-
-    @Override
-    public Integer copyOf(Integer page) {
-        int copy = take();
+    protected void copyBlock(int page, int copy) {
         for (int part : parts) {
             device.copy(layers[part], page * bytes(part), layers[part], copy * bytes(part), bytes(part));
         }
-        return copy;
     }
 
     /** @throws StageLostException if the device is lost */
@@ -199,21 +173,8 @@ final class PagePool implements BlockPool<Integer>, DeviceResource {
     }
 
     @Override
-    public void giveBack(Integer page) {
-        Bounds.requireRange("page", page, 0, pages - 1);
-        if (--holders[page] == 0 && !closed) {
-            free.addFirst(page);
-        }
-    }
-
-    /** Pages that sequences hold; one that several hold counts once. */
-    int used() {
-        return pages - free.size();
-    }
-
-    @Override
     public void close() {
-        closed = true;
+
         for (DeviceBuffer buffer : layers) {
             if (buffer != null) {
                 buffer.close();

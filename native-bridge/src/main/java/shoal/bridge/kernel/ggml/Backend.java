@@ -2,14 +2,11 @@ package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.device.DeviceException;
 
 /** An open device, and the account of its memory. Only the {@link GgmlThread} calls it. */
 final class Backend implements AutoCloseable {
-    /** The desktop and other programs keep a tenth of a GPU, within these bounds. */
-    private static final long LEAST_RESERVE = 512L << 20;
-
-    private static final long MOST_RESERVE = 2L << 30;
 
     /** Far more than ggml_threadpool_params takes, which ggml fills itself. */
     private static final int POOL_PARAMETER_BYTES = 16 << 10;
@@ -58,14 +55,13 @@ final class Backend implements AutoCloseable {
         }
     }
 
-    /** The bytes that may still be taken. Some drivers call all memory free, and Windows would silently spill into the host's. */
+    /** The bytes that may still be taken. Some drivers call all memory free. */
     long room() {
         if (device.isProcessor()) {
             return limitBytes - usedBytes;
         }
         long[] memory = device.memory();
-        long free =
-                Math.min(memory[0], memory[1] - usedBytes) - Math.clamp(memory[1] / 10, LEAST_RESERVE, MOST_RESERVE);
+        long free = Math.min(memory[0], memory[1] - usedBytes) - DeviceMemory.desktopReserve(memory[1]);
         return Math.max(0, Math.min(free, limitBytes - usedBytes));
     }
 

@@ -14,7 +14,7 @@ import shoal.bridge.kernel.device.KernelCache;
 class OpenClDeviceTest {
     /** The driver is real, and is described as a GPU of so many MiB. */
     @ParameterizedTest
-    @CsvSource({"1024, 768", "8192, 7168"})
+    @CsvSource({"1024, 768", "8192, 7168", "15360, 13824", "24576, 22528"})
     void aGpuKeepsAReserveForTheDesktop(long all, long free) {
         assumeFalse(new OpenClProvider().devices().isEmpty(), "no OpenCL device here; pocl-opencl-icd is one");
         OpenCl calls = ((OpenCl.Found.Here) OpenCl.find()).calls();
