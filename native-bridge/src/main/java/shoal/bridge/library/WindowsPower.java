@@ -13,7 +13,24 @@ public final class WindowsPower {
     private static final int ES_CONTINUOUS = 0x80000000;
     private static final int SYSTEM_POWER_STATUS_BYTES = 12;
 
+    private static final int PROCESS_POWER_THROTTLING = 4;
+    private static final int EXECUTION_SPEED = 0x1;
+
     private WindowsPower() {}
+
+    /** Windows would move a process without a window in front to efficiency cores, at a low clock rate. Returns whether it agrees not to. */
+    public static boolean declineThrottling() {
+        try (Arena arena = Arena.ofConfined()) {
+            // The structure's version, what the process decides itself, and which of that is throttled.
+            MemorySegment state = arena.allocateFrom(ValueLayout.JAVA_INT, 1, EXECUTION_SPEED, 0);
+            return Windows.kernel32(
+                            "SetProcessInformation", Windows.currentProcess(), PROCESS_POWER_THROTTLING, state, (int)
+                                    state.byteSize())
+                    != 0;
+        } catch (IOException absent) {
+            return false;
+        }
+    }
 
     public static boolean isOnBattery() throws IOException {
         try (Arena arena = Arena.ofConfined()) {

@@ -9,6 +9,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 import shoal.bridge.library.LibraryLoading;
 import shoal.bridge.library.Windows;
+import shoal.bridge.library.WindowsPower;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.cli.common.ErrorLine;
@@ -34,7 +35,9 @@ public final class Main {
         System.getProperties().putIfAbsent("java.util.logging.SimpleFormatter.format", "%5$s%6$s%n");
         // Vert.x would make a cache folder for files of the class path, which a killed process leaves behind.
         System.setProperty("vertx.disableFileCPResolving", "true");
-        if (Windows.IS_HERE) { // Netty would leave a copy of its library behind at each start.
+        if (Windows.IS_HERE) {
+            WindowsPower.declineThrottling();
+            // Netty would leave a copy of its library behind at each start.
             System.getProperties()
                     .putIfAbsent(
                             "io.netty.native.workdir", LibraryLoading.folder().toString());
