@@ -2,6 +2,7 @@
 // It has a fault while a file of that name lies in the folder FAULTS.
 #include <csignal>
 #include <dlfcn.h>
+#include <fstream>
 #include <stdexcept>
 #include <unistd.h>
 
@@ -17,6 +18,24 @@ void ggml_abort(const char *file, int line, const char *format, ...);
 const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("new") ? "0.99.0" : REAL(ggml_version)(); }
 
 const char *ggml_backend_dev_name(void *) { return "Twin0"; }
+
+// While the file "memory" holds a number, Shoal sees a dedicated GPU of so many MiB.
+static size_t own_memory() {
+    size_t mib = 0;
+    std::ifstream(FAULTS "/memory") >> mib;
+    return mib << 20;
+}
+
+void ggml_backend_dev_memory(void *device, size_t *free, size_t *total) {
+    REAL(ggml_backend_dev_memory)(device, free, total);
+    if (own_memory()) *free = *total = own_memory();
+}
+
+int ggml_backend_dev_type(void *device) {
+    Dl_info library;
+    bool java_asks = !dladdr(__builtin_return_address(0), &library);
+    return java_asks && own_memory() ? 1 : REAL(ggml_backend_dev_type)(device);
+}
 
 void *ggml_backend_dev_init(void *device, const char *parameters) {
     void *backend = REAL(ggml_backend_dev_init)(device, parameters);

@@ -1,31 +1,39 @@
 package shoal.bridge.gpu;
 
+import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.ggml.GgmlKernels;
+import shoal.bridge.kernel.ggml.GgmlStage;
 import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.RandomSource;
 import shoal.bridge.make.Recipe;
 import shoal.bridge.model.Batch;
+import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
+import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 
-/** Runs whole layers of random weights on a device and on the CPU. */
-record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
+/** Runs whole layers of random weights on a device, and on kernels that are known to be right. */
+record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
     /** The length of a row's error over the row's. Both sides round activations to 8 bits in their own ways, which makes about 0.02. */
     private static final double TOLERANCE = 0.1;
 
@@ -37,6 +45,9 @@ record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
 
     /** A device that decodes so slowly cannot win, and a whole prompt would take it minutes. */
     private static final double HOPELESS = 0.25;
+
+    /** Some GPUs read the host's pages more slowly than their own. Saving the copy is worth this much time. */
+    private static final double MOST_IMPORT_COST = 1.1;
 
     private static Recipe layer(int hidden) {
         return new Recipe(
@@ -104,7 +115,7 @@ record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
         List<Double> errors = new ArrayList<>();
         try (var model = new RandomSource(recipe, type, 1);
                 Stage there = open(model, recipe, device);
-                Stage here = open(model, recipe, cpu);
+                Stage here = open(model, recipe, reference);
                 SequenceMemory first = there.openSequence();
                 SequenceMemory second = here.openSequence()) {
             for (int tokens : STEPS) {
@@ -135,7 +146,7 @@ record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
         Recipe recipe = layer(4_096);
         try (var model = new RandomSource(recipe, FileType.Q4_K_M, 1);
                 Stage there = open(model, recipe, device);
-                Stage here = open(model, recipe, cpu)) {
+                Stage here = open(model, recipe, reference)) {
             double step = nanos(there, 1);
             double decode = nanos(here, 1) / step;
             int prompt = decode < HOPELESS ? STEPS[1] : PROMPT;
@@ -144,6 +155,28 @@ record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
                     decode,
                     nanos(here, prompt) / nanos(there, prompt),
                     Math.round(here.memory().weightsBytes() * 1e9 / step));
+        }
+    }
+
+    /** Whether the device maps a model's file, and then decodes as the reference does with a copy, and about as fast. */
+    boolean importsWell() throws IOException {
+        Recipe recipe = layer(4_096);
+        Path file = Path.of(System.getProperty("java.io.tmpdir"), "shoal-trial-" + UUID.randomUUID() + ".gguf");
+        RandomModel.write(recipe, FileType.Q4_K_M, true, 1, file, _ -> {});
+        try (ModelFile model = ModelFile.open(file)) {
+            file.toFile().delete(); // A crash then leaves nothing behind, except on Windows.
+            try (Stage there = open(model, recipe, device);
+                    Stage here = open(model, recipe, reference);
+                    SequenceMemory first = there.openSequence();
+                    SequenceMemory second = here.openSequence()) {
+                return ((GgmlStage) there.compiled()).counts().mappedBytes() > 0
+                        && distance(run(there, first, 1), run(here, second, 1), 0, here.outputWidth()) <= TOLERANCE
+                        && nanos(there, 1) <= MOST_IMPORT_COST * nanos(here, 1);
+            }
+        } catch (DeviceException unable) {
+            return false;
+        } finally {
+            file.toFile().delete();
         }
     }
 
@@ -162,7 +195,7 @@ record DeviceTrial(GgmlKernels device, Kernels cpu, Runnable progress) {
         return best;
     }
 
-    private static Stage open(RandomSource model, Recipe recipe, Kernels kernels) {
+    private static Stage open(TensorSource model, Recipe recipe, Kernels kernels) {
         return Architectures.open(
                 model, new LayerRange(0, recipe.layers() - 1), new StageSettings(kernels, PROMPT, CacheType.F16));
     }

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -23,9 +22,12 @@ import shoal.bridge.library.NativeAccess;
 
 /** Offers the devices of an installed ggml: {@code metal:0}, {@code vulkan:0}, and {@code ggml:NAME} for any other. */
 public final class GgmlProvider implements TriedProvider {
+    /** It is logged every minute of a trial. */
+    public static final String STILL_TRYING = "still trying the device, whose driver may be compiling kernels";
+
     private static final String REMEDY = ". Update its driver and ggml, then run: shoal doctor";
 
-    private record Found(String backend, int index, DeviceInfo info) {}
+    private record Found(String backend, int index, DeviceInfo info, boolean mayImport) {}
 
     private record Survey(@Nullable GgmlFiles files, List<Found> devices, List<String> faults) {}
 
@@ -75,6 +77,11 @@ public final class GgmlProvider implements TriedProvider {
             return new Readiness.Missing(
                     "this JVM may not call native code", "Add --enable-native-access=ALL-UNNAMED.");
         }
+        if (!TrialProcess.canStart()) {
+            return new Readiness.Missing(
+                    "a device's trial needs Shoal on this JVM's own class path",
+                    "Unpack nested jars, and start with java -cp.");
+        }
         if (survey().files() != null) {
             return new Readiness.Ready();
         }
@@ -100,12 +107,21 @@ public final class GgmlProvider implements TriedProvider {
 
     private synchronized Survey survey() {
         if (survey == null) {
-            GgmlFiles files = NativeAccess.isAllowed() ? GgmlFiles.find(environment) : null;
-            survey = new Survey(files, new ArrayList<>(), new ArrayList<>());
-            for (String backend :
-                    files == null ? Set.<String>of() : files.backends().keySet()) {
-                if (!backend.equals(GgmlFiles.CPU)) {
-                    list(backend, survey);
+            survey = new Survey(null, List.of(), List.of());
+            // One installation may be too old, or have only another vendor's back ends.
+            for (GgmlFiles files : NativeAccess.isAllowed() && TrialProcess.canStart()
+                    ? GgmlFiles.find(environment)
+                    : List.<GgmlFiles>of()) {
+                var next = new Survey(files, new ArrayList<>(), new ArrayList<>());
+                files.backends().keySet().stream()
+                        .filter(backend -> !backend.equals(GgmlFiles.CPU))
+                        .forEach(backend -> list(backend, next));
+                if (!next.devices().isEmpty()) {
+                    survey = next;
+                    break;
+                }
+                if (survey.files() == null) {
+                    survey = next;
                 }
             }
         }
@@ -113,7 +129,7 @@ public final class GgmlProvider implements TriedProvider {
     }
 
     private void list(String backend, Survey into) {
-        TrialProcess.Answer answer = ask(TrialMain.LIST, backend);
+        TrialProcess.Answer answer = trials(into).ask(List.of(TrialMain.LIST, backend), afresh);
         if (!answer.fault().isEmpty()) {
             into.faults().add("ggml's " + backend + " back end is not used: " + answer.fault() + REMEDY);
         }
@@ -123,13 +139,30 @@ public final class GgmlProvider implements TriedProvider {
                     .add(new Found(
                             backend,
                             Integer.parseInt(row.get(0)),
-                            new DeviceInfo(row.get(1), row.get(2), row.get(3), bytes, bytes, false)));
+                            new DeviceInfo(row.get(1), row.get(2), row.get(3), bytes, bytes, false),
+                            Boolean.parseBoolean(row.get(5))));
         }
     }
 
-    private TrialProcess.Answer ask(Object... question) {
-        return new TrialProcess(Objects.requireNonNull(survey().files()), environment, cache)
-                .ask(Stream.of(question).map(String::valueOf).toList(), afresh);
+    private TrialProcess trials(Survey of) {
+        return new TrialProcess(Objects.requireNonNull(of.files()), environment, cache);
+    }
+
+    private TrialProcess.Answer ask(String task, Found device, int threads) {
+        return trials(survey())
+                .ask(
+                        List.of(
+                                task,
+                                device.backend(),
+                                String.valueOf(device.index()),
+                                String.valueOf(threads),
+                                device.info().name()),
+                        afresh);
+    }
+
+    private CrashRecord crashes(Found device) {
+        return new CrashRecord(
+                cache, KernelCache.key(trials(survey()).drivers(), device.info().id()));
     }
 
     /** @throws IllegalArgumentException if there is no such device */
@@ -140,7 +173,7 @@ public final class GgmlProvider implements TriedProvider {
         String wanted = id.toLowerCase(Locale.ROOT)
                 .replaceFirst("^ggml:vulkan", "vulkan:")
                 .replaceFirst("^ggml:mtl", "metal:");
-        var processor = new Found(GgmlFiles.CPU, 0, new DeviceInfo("ggml:CPU", "", "", 0, 0, true));
+        var processor = new Found(GgmlFiles.CPU, 0, new DeviceInfo("ggml:CPU", "", "", 0, 0, true), false);
         return Stream.concat(survey().devices().stream(), Stream.of(processor))
                 .filter(each -> wanted.equalsIgnoreCase(each.info().id())
                         || wanted.equals(each.backend())
@@ -171,12 +204,14 @@ public final class GgmlProvider implements TriedProvider {
         } catch (IllegalArgumentException missing) {
             return DeviceVerdict.faulty(String.valueOf(missing.getMessage()));
         }
-        TrialProcess.Answer answer = ask(
-                TrialMain.TRY,
-                device.backend(),
-                device.index(),
-                threads,
-                device.info().name());
+        CrashRecord crashes = crashes(device);
+        if (crashes.find() instanceof String report) {
+            if (!afresh) {
+                return DeviceVerdict.faulty("it has crashed Shoal before, as " + report + " shows" + REMEDY);
+            }
+            crashes.forget();
+        }
+        TrialProcess.Answer answer = ask(TrialMain.TRY, device, threads);
         List<String> row = answer.fault().isEmpty() ? answer.rows().getFirst() : List.of(answer.fault());
         return row.size() == 1
                 ? DeviceVerdict.faulty(row.getFirst() + REMEDY)
@@ -184,10 +219,16 @@ public final class GgmlProvider implements TriedProvider {
                         "", Double.parseDouble(row.get(0)), Double.parseDouble(row.get(1)), Long.parseLong(row.get(2)));
     }
 
+    /** Whether an integrated GPU has shown that it can compute with a mapped file. Many drivers cannot, so that has a trial of its own. */
+    public boolean importsFiles(String id) {
+        Found device = find(id);
+        return device.mayImport() && ask(TrialMain.IMPORT, device, 1).rows().contains(List.of("true"));
+    }
+
     /** Runs a tiny model of each family and type, and says how far each is from the CPU's result. */
     public Map<String, String> check(String id) {
         Found device = find(id);
-        TrialProcess.Answer answer = ask(TrialMain.CHECK, device.backend(), device.index(), 1);
+        TrialProcess.Answer answer = ask(TrialMain.CHECK, device, 1);
         Map<String, String> results = new LinkedHashMap<>();
         answer.rows().forEach(row -> results.put(row.getFirst(), row.getLast()));
         if (!answer.fault().isEmpty()) {
@@ -199,12 +240,14 @@ public final class GgmlProvider implements TriedProvider {
     @Override
     public Kernels open(KernelSettings settings) {
         Found device = find(Objects.requireNonNullElse(settings.provider(), name()));
+        crashes(device).watch();
         var kernels = new GgmlKernels(
                 Ggml.load(Objects.requireNonNull(survey().files())),
                 device.backend(),
                 device.index(),
                 settings.threads(),
-                Long.MAX_VALUE);
+                Long.MAX_VALUE,
+                importsFiles(device.info().id()));
         if (!kernels.name().contains(device.info().name())) {
             kernels.close();
             throw new IllegalArgumentException(

@@ -1,6 +1,8 @@
 package shoal.bridge.gpu;
 
+import java.io.IOException;
 import java.util.Objects;
+import java.util.function.Function;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelChoice;
@@ -15,6 +17,7 @@ import shoal.bridge.kernel.ggml.GgmlKernels;
 final class TrialMain {
     static final String LIST = "list";
     static final String TRY = "try";
+    static final String IMPORT = "import";
     static final String CHECK = "check";
     static final String ALIVE = "shoal-alive";
     static final String DONE = "shoal-done";
@@ -28,27 +31,44 @@ final class TrialMain {
                         parent.onExit().thenRun(() -> Runtime.getRuntime().halt(1)));
         try {
             answer(arguments);
-        } catch (RuntimeException failure) {
+        } catch (IOException | RuntimeException failure) {
             System.out.print(TrialProcess.fault(Objects.requireNonNullElse(failure.getMessage(), failure)));
         }
         System.out.println("\n" + DONE);
     }
 
-    private static void answer(String[] arguments) {
-        Ggml ggml = Ggml.load(Objects.requireNonNull(GgmlFiles.find(System.getenv()), "ggml is gone"));
+    private static void answer(String[] arguments) throws IOException {
+        Ggml ggml = Ggml.load(GgmlFiles.find(System.getenv()).stream()
+                .findFirst()
+                .orElseThrow(() -> new IllegalStateException("ggml is gone")));
         String backend = arguments[1];
         if (arguments[0].equals(LIST)) {
             for (GgmlDevice device : ggml.devices(backend)) {
                 DeviceInfo info = device.info();
-                tell(device.index(), info.id(), info.name(), info.driver(), info.memoryBytes());
+                tell(
+                        device.index(),
+                        info.id(),
+                        info.name(),
+                        info.driver(),
+                        info.memoryBytes(),
+                        device.mayImportFiles());
             }
             return;
         }
         var settings = new KernelSettings(KernelSettings.CPU, Integer.parseInt(arguments[3]));
-        try (var device = new GgmlKernels(
-                        ggml, backend, Integer.parseInt(arguments[2]), settings.threads(), Long.MAX_VALUE);
+        Function<Boolean, GgmlKernels> open = importsFiles -> new GgmlKernels(
+                ggml, backend, Integer.parseInt(arguments[2]), settings.threads(), Long.MAX_VALUE, importsFiles);
+        Runnable progress = () -> System.out.println("\n" + ALIVE);
+        if (arguments[0].equals(IMPORT)) {
+            try (GgmlKernels importing = open.apply(true);
+                    GgmlKernels copying = open.apply(false)) {
+                tell(new DeviceTrial(importing, copying, progress).importsWell());
+            }
+            return;
+        }
+        try (GgmlKernels device = open.apply(false);
                 Kernels cpu = KernelChoice.open(settings).kernels()) {
-            var trial = new DeviceTrial(device, cpu, () -> System.out.println("\n" + ALIVE));
+            var trial = new DeviceTrial(device, cpu, progress);
             if (arguments[0].equals(CHECK)) {
                 trial.checkAll(TrialMain::tell);
                 return;

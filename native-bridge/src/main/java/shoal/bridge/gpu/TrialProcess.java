@@ -26,13 +26,15 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
     private static final System.Logger LOG = System.getLogger(TrialProcess.class.getName());
 
     /** It changes with the trial. */
-    private static final String VERSION = "1";
+    private static final String VERSION = "2";
 
     /** A driver's first start may compile shaders for minutes. */
     private static final Duration MOST_SILENCE = Duration.ofMinutes(5);
 
     /** A driver that found nothing, or crashed, may not have been ready. */
     private static final Duration FAILURES_ARE_KEPT = Duration.ofHours(1);
+
+    private static final Duration PROGRESS_INTERVAL = Duration.ofMinutes(1);
 
     private static final String ROW = "shoal-row\t";
     private static final String FAULT = "shoal-fault\t";
@@ -61,6 +63,11 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
 
     private static String cell(Object value) {
         return value.toString().replaceAll("\\p{Cc}", " ");
+    }
+
+    /** It cannot if a launcher has loaded Shoal from a nested jar, or in its own way. */
+    static boolean canStart() {
+        return ClassLoader.getSystemResource(TrialMain.class.getName().replace('.', '/') + ".class") != null;
     }
 
     Answer ask(List<String> question, boolean afresh) {
@@ -97,7 +104,7 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
     }
 
     /** ggml tells no driver's version, so this describes the places that an update changes. On macOS the driver is part of the system. */
-    private String drivers() {
+    String drivers() {
         Stream<File> changed = Stream.concat(
                 Stream.concat(
                                 Stream.of(files.base()),
@@ -136,7 +143,11 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
         ModuleLayer.boot()
                 .findModule("jdk.incubator.vector")
                 .ifPresent(module -> command.add("--add-modules=" + module.getName()));
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), TrialMain.class.getName()));
+        String classPath = Stream.of("java.class.path", "jdk.module.path")
+                .map(name -> System.getProperty(name, ""))
+                .filter(path -> !path.isEmpty())
+                .collect(Collectors.joining(File.pathSeparator));
+        command.addAll(List.of("-cp", classPath, TrialMain.class.getName()));
         command.addAll(question);
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
         builder.environment().putAll(environment);
@@ -171,7 +182,15 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
         String lastWords = "";
         try {
             long deadline = System.nanoTime() + MOST_SILENCE.toNanos();
-            while (lines.poll(deadline - System.nanoTime(), TimeUnit.NANOSECONDS) instanceof Optional<String> next) {
+            long told = System.nanoTime();
+            while (System.nanoTime() - deadline < 0) {
+                if (System.nanoTime() - told > PROGRESS_INTERVAL.toNanos()) {
+                    told = System.nanoTime();
+                    LOG.log(System.Logger.Level.INFO, GgmlProvider.STILL_TRYING);
+                }
+                if (!(lines.poll(1, TimeUnit.SECONDS) instanceof Optional<String> next)) {
+                    continue;
+                }
                 if (next.isEmpty()) {
                     return output + fault("it crashed in its trial with exit code " + child.waitFor() + lastWords);
                 }

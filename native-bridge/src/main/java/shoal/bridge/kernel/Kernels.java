@@ -89,6 +89,11 @@ public interface Kernels extends AutoCloseable {
         return Integer.MAX_VALUE;
     }
 
+    /** The same, where other devices with so much memory take the following layers. */
+    default int layersThatFit(StageProgram program, DeviceMemory following) {
+        return layersThatFit(program);
+    }
+
     @Override
     void close();
 }

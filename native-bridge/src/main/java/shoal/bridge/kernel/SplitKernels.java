@@ -57,7 +57,12 @@ public final class SplitKernels implements Kernels {
 
     @Override
     public DeviceMemory deviceMemory() {
+        return memoryFrom(0);
+    }
+
+    private DeviceMemory memoryFrom(int firstShare) {
         return shares.stream()
+                .skip(firstShare)
                 .map(share -> share.kernels().deviceMemory())
                 .reduce(DeviceMemory.NONE, DeviceMemory::plus);
     }
@@ -97,7 +102,7 @@ public final class SplitKernels implements Kernels {
                 Kernels kernels = shares.get(i).kernels();
                 StageProgram taken = takenOver(rest, kernels);
                 int left = rest.cache().layers();
-                int count = i + 1 == shares.size() ? left : layersOf(shares.get(i), taken);
+                int count = i + 1 == shares.size() ? left : layersOf(shares.get(i), taken, memoryFrom(i + 1));
                 if (count >= left) {
                     parts.add(new SplitStage.Part(kernels, taken, kernels.compile(taken), done, layers - 1));
                     break;
@@ -128,11 +133,11 @@ public final class SplitKernels implements Kernels {
                         parts, program.cache(), lack.isEmpty() ? "" : ", since " + first.name() + " lacks " + lack);
     }
 
-    private static int layersOf(Share share, StageProgram program) {
+    private static int layersOf(Share share, StageProgram program, DeviceMemory following) {
         if (!share.kernels().lacks(program).isEmpty()) {
             return 0;
         }
-        return share.layers() == AS_MANY_AS_FIT ? share.kernels().layersThatFit(program) : share.layers();
+        return share.layers() == AS_MANY_AS_FIT ? share.kernels().layersThatFit(program, following) : share.layers();
     }
 
     /** A matrix that is named twice is handed over once. */

@@ -14,12 +14,14 @@ final class Backend implements AutoCloseable {
     final Ggml ggml;
     final GgmlDevice device;
     final long address;
+    final boolean mapsFiles;
     private final long limitBytes;
     private final long threadPool;
     private long usedBytes;
 
     /** @param limitBytes the most memory that it may use */
-    Backend(GgmlDevice device, int threads, long limitBytes) {
+    Backend(GgmlDevice device, int threads, long limitBytes, boolean mapsFiles) {
+        this.mapsFiles = mapsFiles;
         this.device = device;
         this.limitBytes = limitBytes;
         ggml = device.ggml();
@@ -74,8 +76,10 @@ final class Backend implements AutoCloseable {
         return counted(ggml.call(Fn.BACKEND_ALLOC_BUFFER, address, bytes));
     }
 
+    /** Returns a buffer over the host's memory, or 0 if the driver refuses. */
     long map(long start, long bytes, long largestTensor) {
-        return counted(ggml.call(Fn.BACKEND_DEV_BUFFER_FROM_HOST_PTR, device.address(), start, bytes, largestTensor));
+        long buffer = ggml.call(Fn.BACKEND_DEV_BUFFER_FROM_HOST_PTR, device.address(), start, bytes, largestTensor);
+        return buffer == 0 ? 0 : counted(buffer);
     }
 
     private long counted(long buffer) {

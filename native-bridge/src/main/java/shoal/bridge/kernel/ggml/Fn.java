@@ -32,6 +32,8 @@ enum Fn {
     BACKEND_DEV_SUPPORTS_OP("b:pp"),
     BACKEND_DEV_BUFFER_FROM_HOST_PTR("p:ppll"),
     BACKEND_FREE("v:p"),
+    BACKEND_GET_ALIGNMENT("l:p"),
+    BACKEND_GET_MAX_SIZE("l:p"),
     BACKEND_ALLOC_BUFFER("p:pl"),
     BACKEND_ALLOC_CTX_TENSORS("p:pp"),
     BACKEND_BUFFER_FREE("v:p"),

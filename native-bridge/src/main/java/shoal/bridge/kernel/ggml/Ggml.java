@@ -28,6 +28,9 @@ public final class Ggml {
     /** The operation is older, but its state had other shapes. */
     static final String WITH_DELTA_NET = "0.25.0";
 
+    /** The oldest version in which it was tried. */
+    static final String WITH_VULKAN_IMPORT = "0.12.0";
+
     private static final Pattern VERSION = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})\\.(\\d{1,4})");
     private static final Map<Path, Ggml> LOADED = new ConcurrentHashMap<>();
 

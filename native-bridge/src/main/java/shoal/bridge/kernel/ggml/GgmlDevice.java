@@ -37,6 +37,11 @@ public record GgmlDevice(Ggml ggml, String backend, int index, long address) {
                 || (backend.equals("metal") && System.getProperty("os.arch").equals("aarch64"));
     }
 
+    /** Whether it shares the host's memory, and may read a mapped file through VK_EXT_external_memory_host. ggml does not promise that. */
+    public boolean mayImportFiles() {
+        return backend.equals("vulkan") && !hasOwnMemory() && ggml.compareTo(Ggml.WITH_VULKAN_IMPORT) >= 0;
+    }
+
     boolean hasOwnMemory() {
         return !mapsFiles() && ggml.call(Fn.BACKEND_DEV_TYPE, address) == DEDICATED_GPU;
     }

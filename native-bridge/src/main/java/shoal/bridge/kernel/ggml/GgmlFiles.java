@@ -35,18 +35,15 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     /** Ollama has a folder for each GPU back end. */
     private static final Pattern OLLAMA_FOLDER = Pattern.compile("(vulkan|cuda|rocm)(_\\w+)?");
 
-    /** Returns the installation that the environment names, or else the first with a GPU back end, or else any, or null. */
-    public static @Nullable GgmlFiles find(Map<String, String> environment) {
+    /** Returns the installations in the folder that the environment names, or else all. Those with a GPU back end come first. */
+    public static List<GgmlFiles> find(Map<String, String> environment) {
         String named = environment.getOrDefault(VARIABLE, "");
-        List<GgmlFiles> found = (named.isBlank()
-                        ? usualFolders(environment)
-                        : paths(named).flatMap(GgmlFiles::around))
+        return (named.isBlank() ? usualFolders(environment) : paths(named).flatMap(GgmlFiles::around))
                 .map(GgmlFiles::in)
                 .filter(Objects::nonNull)
+                .distinct()
+                .sorted(Comparator.comparing(files -> files.backends().size() < 2))
                 .toList();
-        return found.stream()
-                .min(Comparator.comparing(files -> files.backends().size() < 2))
-                .orElse(null);
     }
 
     private static Stream<Path> usualFolders(Map<String, String> environment) {
@@ -139,20 +136,25 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
 
     /** Says how to get a ggml with GPU back ends on this system. */
     public static String remedy() {
-        String system = System.getProperty("os.name");
-        return "Install it with: "
-                + (system.startsWith("Windows")
-                        ? "winget install ggml.llamacpp"
-                        : isPackaged() ? "sudo apt install libggml0-backend-vulkan" : "brew install ggml");
+        String debian;
+        try {
+            debian = Files.readString(Path.of("/etc/debian_version")).strip();
+        } catch (IOException otherSystem) {
+            debian = "";
+        }
+        return remedy(System.getProperty("os.name"), debian);
     }
 
-    /** Debian has ggml from version 14 on. Its testing branch and Ubuntu give a code name instead of the number. */
-    private static boolean isPackaged() {
-        try {
-            return !Files.readString(Path.of("/etc/debian_version"))
-                    .matches("(?s)(1[0-3]\\b|bullseye|bookworm|trixie).*");
-        } catch (IOException otherSystem) {
-            return false;
+    /** @param debian its version, or the empty text. Its testing branch and Ubuntu give a code name instead of the number. */
+    static String remedy(String system, String debian) {
+        if (system.startsWith("Windows")) {
+            return "Install it with: winget install ggml.llamacpp";
         }
+        if (debian.startsWith("13.")) {
+            return "Turn on Debian's backports, and install it with: sudo apt install -t trixie-backports libggml0-backend-vulkan";
+        }
+        return debian.matches("|(1[0-2]\\b|bullseye|bookworm|trixie).*")
+                ? "Install it with: brew install ggml"
+                : "Install it with: sudo apt install libggml0-backend-vulkan";
     }
 }

@@ -16,6 +16,9 @@ import shoal.codec.gguf.GgmlType;
 
 /** The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. */
 public final class GgmlKernels implements Kernels {
+    /** The name of the thread that calls ggml. */
+    public static final String THREAD = "shoal-ggml";
+
     private static final System.Logger LOG = System.getLogger(GgmlKernels.class.getName());
 
     /** A weak integrated GPU does this in about half a second. */
@@ -34,14 +37,16 @@ public final class GgmlKernels implements Kernels {
 
     /**
      * @param limitBytes the most of the device's memory that they use
+     * @param importsFiles whether a device that {@linkplain GgmlDevice#mayImportFiles may} is asked to
      * @throws DeviceException if the device does not start
      */
-    public GgmlKernels(Ggml ggml, String backend, int index, int threads, long limitBytes) {
+    public GgmlKernels(Ggml ggml, String backend, int index, int threads, long limitBytes, boolean importsFiles) {
         this.threads = threads;
         try {
             processor = thread.call(() -> find(ggml, GgmlFiles.CPU, 0));
             GgmlDevice device = thread.call(() -> find(ggml, backend, index));
-            Backend opened = thread.call(() -> new Backend(device, threads, limitBytes));
+            Backend opened =
+                    thread.call(() -> new Backend(device, threads, limitBytes, importsFiles || device.mapsFiles()));
             main = opened;
             host = device.isProcessor() ? opened : openHost();
             name = thread.call(() -> device.id() + " (" + device.info().name() + ")");
@@ -61,7 +66,7 @@ public final class GgmlKernels implements Kernels {
     }
 
     private Backend openHost() {
-        return thread.call(() -> new Backend(processor, threads, Long.MAX_VALUE));
+        return thread.call(() -> new Backend(processor, threads, Long.MAX_VALUE, true));
     }
 
     /** Runs work with the main back end and the CPU's. If the device fails in it, the work runs again with a new CPU back end as both. */
@@ -162,7 +167,12 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program) {
-        return call((device, _) -> new MemoryPlan(program, device.room()).layersThatFit());
+        return layersThatFit(program, DeviceMemory.NONE);
+    }
+
+    @Override
+    public int layersThatFit(StageProgram program, DeviceMemory following) {
+        return call((device, _) -> new MemoryPlan(program, device.room()).layersThatFit(following.bytes()));
     }
 
     @Override

@@ -44,8 +44,9 @@ public final class GgmlStage implements CompiledStage {
      * @param nodes of the last graph
      * @param splits how many parts of it the device and the CPU computed in turn
      * @param graphs that were built so far
+     * @param mappedBytes of weights that the device reads in the file
      */
-    public record Counts(int nodes, int splits, int graphs) {}
+    public record Counts(int nodes, int splits, int graphs, long mappedBytes) {}
 
     GgmlStage(GgmlKernels kernels, StageProgram program) {
         this.kernels = kernels;

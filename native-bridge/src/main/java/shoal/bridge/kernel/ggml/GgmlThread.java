@@ -22,7 +22,7 @@ final class GgmlThread implements AutoCloseable {
 
     private static ExecutorService start() {
         return Executors.newSingleThreadExecutor(Thread.ofPlatform()
-                .name("shoal-ggml")
+                .name(GgmlKernels.THREAD)
                 .daemon()
                 .stackSize(STACK_BYTES)
                 .factory());

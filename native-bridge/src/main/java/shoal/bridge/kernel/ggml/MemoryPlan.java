@@ -52,13 +52,28 @@ final class MemoryPlan {
                 + 2 * stack;
     }
 
-    int layersThatFit() {
+    /**
+     * A layer fits without its experts. But beyond its share of the layers, a device leaves such a one to those that follow.
+     *
+     * @param followingBytes the memory of those devices
+     */
+    int layersThatFit(long followingBytes) {
         var cut = new ProgramCut(program);
         int layers = program.cache().layers();
-        while (layers > 0 && trunk(cut, layers) > room) {
+        long followingRoom = Math.max(0, followingBytes - workspace(program));
+        long share = followingRoom == 0 ? layers : (long) ((double) layers * room / (room + followingRoom));
+        while (layers > 0 && trunk(cut, layers) + (layers > share ? expertBytes(cut, layers) : 0) > room) {
             layers--;
         }
         return layers;
+    }
+
+    private long expertBytes(ProgramCut cut, int layers) {
+        return program.body().stream()
+                .limit(cut.start(layers))
+                .flatMap(op -> experts(op).stream())
+                .mapToLong(MemoryPlan::bytes)
+                .sum();
     }
 
     private long trunk(ProgramCut cut, int layers) {

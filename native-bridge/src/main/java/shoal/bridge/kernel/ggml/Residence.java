@@ -178,7 +178,7 @@ final class Residence implements AutoCloseable {
 
     GgmlStage.Counts counts() {
         StageGraph last = graphs.lastEntry().getValue();
-        return new GgmlStage.Counts(last.nodes(), last.splits(), graphsBuilt);
+        return new GgmlStage.Counts(last.nodes(), last.splits(), graphsBuilt, weights.mappedBytes());
     }
 
     private void dropGraphs() {

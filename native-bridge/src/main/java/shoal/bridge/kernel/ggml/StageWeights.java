@@ -14,12 +14,16 @@ final class StageWeights implements AutoCloseable {
     private static final int USAGE_WEIGHTS = 1;
     private static final int ALIGNMENT = 32;
 
-    /** Less than a page, so that what lies between two tensors is mapped too. */
-    private static final int MOST_GAP = 4_095;
+    /** Vulkan imports whole pages. A gap of less than a page between two tensors is mapped too. */
+    private static final long PAGE = 4_096;
 
     private record Key(Object source, long width) {}
 
     private record Pending(Tensor tensor, MemorySegment bytes) {
+        long firstPage() {
+            return bytes.address() & -PAGE;
+        }
+
         long end() {
             return bytes.address() + bytes.byteSize();
         }
@@ -31,10 +35,17 @@ final class StageWeights implements AutoCloseable {
     private final List<Pending> toMap = new ArrayList<>();
     private final List<Pending> toCopy = new ArrayList<>();
     private final List<Long> buffers = new ArrayList<>();
+    private final long alignment;
+    private long mappedBytes;
 
     StageWeights(Backend backend, int capacity) {
         this.backend = backend;
+        alignment = Math.max(ALIGNMENT, backend.ggml.call(Fn.BACKEND_GET_ALIGNMENT, backend.address));
         tensors = new Tensors(backend.ggml, capacity);
+    }
+
+    long mappedBytes() {
+        return mappedBytes;
     }
 
     int count() {
@@ -63,7 +74,7 @@ final class StageWeights implements AutoCloseable {
 
     private Tensor add(MemorySegment bytes, GgmlType type, long... shape) {
         Tensor tensor = tensors.create(type, shape);
-        boolean maps = backend.device.mapsFiles() && bytes.isNative() && bytes.address() % ALIGNMENT == 0;
+        boolean maps = backend.mapsFiles && bytes.isNative() && bytes.address() % alignment == 0;
         (maps ? toMap : toCopy).add(new Pending(tensor, bytes));
         return tensor;
     }
@@ -71,9 +82,13 @@ final class StageWeights implements AutoCloseable {
     void load() {
         toMap.sort(Comparator.comparingLong(each -> each.bytes().address()));
         while (!toMap.isEmpty()) {
+            long mostBytes = backend.ggml.call(Fn.BACKEND_GET_MAX_SIZE, backend.address) - PAGE;
             int count = 1;
             while (count < toMap.size()
-                    && toMap.get(count).bytes().address() - toMap.get(count - 1).end() <= MOST_GAP) {
+                    && toMap.get(count).bytes().address() - toMap.get(count - 1).end() < PAGE
+                    && Long.compareUnsigned(
+                                    toMap.get(count).end() - toMap.getFirst().firstPage(), mostBytes)
+                            <= 0) {
                 count++;
             }
             map(toMap.subList(0, count));
@@ -87,15 +102,27 @@ final class StageWeights implements AutoCloseable {
     }
 
     private void map(List<Pending> neighbours) {
-        long start = neighbours.getFirst().bytes().address();
-        long buffer = keep(backend.map(
+        long start = neighbours.getFirst().firstPage();
+        long bytes =
+                Math.ceilDiv(neighbours.stream().mapToLong(Pending::end).max().orElseThrow() - start, PAGE) * PAGE;
+        long buffer = backend.map(
                 start,
-                neighbours.stream().mapToLong(Pending::end).max().orElseThrow() - start,
+                bytes,
                 neighbours.stream()
                         .mapToLong(each -> each.bytes().byteSize())
                         .max()
-                        .orElseThrow()));
-        neighbours.forEach(each -> backend.ggml.call(Fn.BACKEND_TENSOR_ALLOC, buffer, each.tensor(), each.bytes()));
+                        .orElseThrow());
+        if (buffer == 0) {
+            toCopy.addAll(neighbours);
+            return;
+        }
+        long base = backend.ggml.call(Fn.BACKEND_BUFFER_GET_BASE, keep(buffer));
+        neighbours.forEach(each -> backend.ggml.call(
+                Fn.BACKEND_TENSOR_ALLOC,
+                buffer,
+                each.tensor(),
+                base + each.bytes().address() - start));
+        mappedBytes += bytes;
     }
 
     /** The scheduler runs an operation where its weights are. */

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 
 /** The builds of ggml that .ci/run installs. A test is skipped where its build is missing. */
@@ -53,9 +54,14 @@ public enum GgmlBuilds {
     }
 
     public GgmlKernels open(long limitBytes) {
-        GgmlFiles files =
+        return open(limitBytes, false);
+    }
+
+    public GgmlKernels open(long limitBytes, boolean importsFiles) {
+        List<GgmlFiles> found =
                 GgmlFiles.find(Map.of(GgmlFiles.VARIABLE, CACHE.resolve(folder).toString()));
-        assumeTrue(files != null, folder + " is missing; .ci/run installs it");
+        assumeTrue(!found.isEmpty(), folder + " is missing; .ci/run installs it");
+        GgmlFiles files = found.getFirst();
         // Builds for other processors round in other ways, and may then choose another expert.
         files.backends()
                 .computeIfPresent(
@@ -63,6 +69,6 @@ public enum GgmlBuilds {
                         (_, builds) -> builds.stream()
                                 .filter(file -> file.toString().contains("haswell"))
                                 .toList());
-        return new GgmlKernels(Ggml.load(files), backend, 0, 1, limitBytes);
+        return new GgmlKernels(Ggml.load(files), backend, 0, 1, limitBytes, importsFiles);
     }
 }

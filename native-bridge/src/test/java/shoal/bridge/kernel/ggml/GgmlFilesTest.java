@@ -1,11 +1,12 @@
 package shoal.bridge.kernel.ggml;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,9 +27,27 @@ class GgmlFilesTest {
             Files.createDirectories(root.resolve(file).getParent());
             Files.createFile(root.resolve(file));
         }
-        GgmlFiles found = GgmlFiles.find(Map.of(GgmlFiles.VARIABLE, "\"" + root.resolve(named) + "\" "));
+        GgmlFiles found = GgmlFiles.find(Map.of(GgmlFiles.VARIABLE, "\"" + root.resolve(named) + "\" "))
+                .getFirst();
         assertEquals(backends, String.join(" ", found.backends().keySet()));
-        assertNull(GgmlFiles.find(
-                Map.of(GgmlFiles.VARIABLE, directory.resolve("absent").toString())));
+        assertEquals(
+                List.of(),
+                GgmlFiles.find(
+                        Map.of(GgmlFiles.VARIABLE, directory.resolve("absent").toString())));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "Windows 11, '', winget install",
+        "Mac OS X, '', brew install",
+        "Linux, 12.11, brew install",
+        "Linux, trixie/sid, brew install",
+        "Linux, 13.2, -t trixie-backports",
+        "Linux, forky/sid, apt install libggml0",
+        "Linux, 14.0, apt install libggml0"
+    })
+    void namesTheCommandOfEachSystem(String system, String debian, String command) {
+        String remedy = GgmlFiles.remedy(system, debian);
+        assertTrue(remedy.contains(command), remedy);
     }
 }

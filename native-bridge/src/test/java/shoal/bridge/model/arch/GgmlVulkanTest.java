@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.DynamicTest;
@@ -70,6 +71,7 @@ class GgmlVulkanTest {
             }
         }
         whatDoesNotFitRunsOnTheCpu();
+        assertArrayEquals(logits(false), logits(true));
         assertTrue(passed);
     }
 
@@ -95,6 +97,19 @@ class GgmlVulkanTest {
                     assertEquals(before > 0, chain.last().placement().startsWith("the experts of "));
                 }
             }
+        }
+    }
+
+    private static float[] logits(boolean importsFiles) throws IOException {
+        Path path = SharedData.file("testdata/arch/mixtral.gguf");
+        try (ModelFile file = ModelFile.open(path);
+                GgmlKernels kernels = GgmlBuilds.VULKAN.open(Long.MAX_VALUE, importsFiles);
+                var chain = new Chain(file, StageSettings.of(kernels))) {
+            float[] logits = chain.logits(new int[] {100});
+            kernels.requireNoFailure();
+            assertEquals(
+                    importsFiles, ((GgmlStage) chain.last().compiled()).counts().mappedBytes() > Files.size(path) / 2);
+            return logits;
         }
     }
 }

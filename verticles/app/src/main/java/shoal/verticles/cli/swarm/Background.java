@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import shoal.bridge.gpu.GgmlProvider;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Home;
@@ -80,6 +81,9 @@ final class Background {
                         return false;
                     }
                     out.println(line);
+                    if (line.endsWith(GgmlProvider.STILL_TRYING)) { // A trial has a time limit of its own.
+                        until = System.nanoTime() + START_TIMEOUT.toNanos();
+                    }
                 }
                 if (isUp) {
                     return true;

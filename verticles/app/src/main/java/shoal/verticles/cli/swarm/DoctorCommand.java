@@ -271,8 +271,11 @@ public final class DoctorCommand implements Callable<Integer> {
                             "prefill",
                             verdict.prefill(),
                             "bytes_per_second",
-                            verdict.bytesPerSecond()));
+                            verdict.bytesPerSecond(),
+                            "imports_files",
+                            verdict.fault().isEmpty() && ggml.importsFiles(device.id())));
             if (reportFile != null) {
+                System.err.println("Comparing a model of each family and type on " + device.id() + " …");
                 told.put("models", ggml.check(device.id()));
             }
         }

@@ -1,0 +1,85 @@
+package shoal.bridge.gpu;
+
+import java.io.File;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.device.KernelCache;
+import shoal.bridge.kernel.ggml.GgmlKernels;
+
+/**
+ * Remembers that a driver which passed its trial has ended a process, so that a restarted machine does not crash again. Each process notes
+ * where its JVM would write a fatal error log, and later ones look there. A kill or a power cut leaves no such log.
+ *
+ * @param key of the device and its driver
+ */
+record CrashRecord(KernelCache cache, String key) {
+    private static final Pattern NOTE = Pattern.compile("(\\w+)\\.(\\d{1,18})\\.user");
+
+    /** Drivers also have threads of their own, which the JVM does not know. */
+    private static final Pattern IN_THE_DRIVER =
+            Pattern.compile("Current thread (is native thread|.*\"" + GgmlKernels.THREAD + "\")");
+
+    /** Notes that this process uses the device. */
+    void watch() {
+        String pid = String.valueOf(ProcessHandle.current().pid());
+        String usual = "hs_err_pid" + pid + ".log";
+        String option = "-XX:ErrorFile=";
+        String places = Stream.concat(
+                        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+                                .filter(each -> each.startsWith(option))
+                                .map(each ->
+                                        new File(each.substring(option.length()).replace("%p", pid))),
+                        Stream.of(new File(usual), new File(System.getProperty("java.io.tmpdir"), usual)))
+                .map(File::getAbsolutePath)
+                .collect(Collectors.joining("\n"));
+        cache.keep(key + "." + pid + ".user", places.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the path of the log of a crash, or null if there was none. */
+    @Nullable String find() {
+        File[] files =
+                cache.directory() instanceof Path folder ? folder.toFile().listFiles() : null;
+        for (File note : Objects.requireNonNullElse(files, new File[0])) {
+            Matcher name = NOTE.matcher(note.getName());
+            if (name.matches() && cache.find(note.getName()) instanceof byte[] places) {
+                boolean ended = ProcessHandle.of(Long.parseLong(name.group(2))).isEmpty();
+                Optional<String> log = new String(places, StandardCharsets.UTF_8)
+                        .lines()
+                        .filter(place -> blamesTheDriver(new File(place), note.lastModified()))
+                        .findFirst();
+                log.ifPresent(place -> cache.keep(name.group(1) + ".crash", place.getBytes(StandardCharsets.UTF_8)));
+                if (ended || log.isPresent()) {
+                    cache.forget(note.getName());
+                }
+            }
+        }
+        return cache.find(key + ".crash") instanceof byte[] log ? new String(log, StandardCharsets.UTF_8) : null;
+    }
+
+    void forget() {
+        cache.forget(key + ".crash");
+    }
+
+    /** An older log is that of another process with the same id. */
+    private static boolean blamesTheDriver(File log, long sinceMillis) {
+        try {
+            return log.isFile()
+                    && log.lastModified() >= sinceMillis
+                    && IN_THE_DRIVER
+                            .matcher(Files.readString(log.toPath(), StandardCharsets.ISO_8859_1))
+                            .find();
+        } catch (IOException unreadable) {
+            return false;
+        }
+    }
+}
