@@ -11,8 +11,6 @@
 #define HAS_ONCE(fault) (unlink(FAULTS "/" fault) == 0)
 
 extern "C" {
-void *ggml_backend_dev_backend_reg(void *device);
-void *ggml_backend_reg_get_proc_address(void *registry, const char *name);
 void ggml_abort(const char *file, int line, const char *format, ...);
 
 const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("new") ? "0.99.0" : REAL(ggml_version)(); }
@@ -35,13 +33,6 @@ int ggml_backend_dev_type(void *device) {
     Dl_info library;
     bool java_asks = !dladdr(__builtin_return_address(0), &library);
     return java_asks && own_memory() ? 1 : REAL(ggml_backend_dev_type)(device);
-}
-
-void *ggml_backend_dev_init(void *device, const char *parameters) {
-    void *backend = REAL(ggml_backend_dev_init)(device, parameters);
-    void *set = ggml_backend_reg_get_proc_address(ggml_backend_dev_backend_reg(device), "ggml_backend_set_n_threads");
-    reinterpret_cast<void (*)(void *, int)>(set)(backend, 1);
-    return backend;
 }
 
 void *ggml_rms_norm(void *context, void *tensor, float epsilon) {

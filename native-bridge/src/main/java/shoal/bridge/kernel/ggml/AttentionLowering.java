@@ -61,7 +61,7 @@ final class AttentionLowering {
     private Tensor rotate(RowOp.Rotate op, Tensor heads) {
         RopeTable table = op.table();
         int pairs = table.pairs();
-        Tensor divisors = graph.residence.weights.derived(table, pairs, () -> {
+        Tensor divisors = graph.weights.derived(table, pairs, () -> {
             float[] all = new float[pairs];
             for (int i = 0; i < pairs; i++) {
                 all[i] = (float) Math.clamp(1 / table.frequencies()[i], -1e30, 1e30);
@@ -195,8 +195,7 @@ final class AttentionLowering {
                 0f,
                 op.scores().softCap());
         if (op.scores().sinks() instanceof float[] sinks) {
-            tensors.ggml.call(
-                    Fn.FLASH_ATTN_EXT_ADD_SINKS, attended, graph.residence.weights.numbers(sinks, sinks.length));
+            tensors.ggml.call(Fn.FLASH_ATTN_EXT_ADD_SINKS, attended, graph.weights.numbers(sinks, sinks.length));
         }
         if (graph.residence.isOnHost(op.part())) {
             graph.onHost.add(attended);

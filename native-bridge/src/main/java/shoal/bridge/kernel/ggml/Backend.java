@@ -2,6 +2,7 @@ package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.Optional;
 import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.device.DeviceException;
 
@@ -15,6 +16,7 @@ final class Backend implements AutoCloseable {
     final GgmlDevice device;
     final long address;
     final boolean mapsFiles;
+    final Residents residents = new Residents(this);
     private final long limitBytes;
     private final long threadPool;
     private long usedBytes;
@@ -29,6 +31,7 @@ final class Backend implements AutoCloseable {
         if (address == 0) {
             throw new DeviceException("it does not start", true);
         }
+        find("ggml_backend_set_n_threads", "v:pi").ifPresent(function -> function.call(address, threads));
         threadPool = device.isProcessor() ? startThreads(threads) : 0;
     }
 
@@ -39,32 +42,38 @@ final class Backend implements AutoCloseable {
             ggml.call(Fn.THREADPOOL_PARAMS_INIT, parameters, threads);
             long pool = own("ggml_threadpool_new", "p:p").call(parameters.address());
             own("ggml_backend_cpu_set_threadpool", "v:pp").call(address, pool);
-            own("ggml_backend_set_n_threads", "v:pi").call(address, threads);
+
             return pool;
         }
     }
 
     private NativeFunction own(String name, String signature) {
+        return find(name, signature).orElseThrow(() -> new DeviceException(ggml.name() + " lacks " + name, true));
+    }
+
+    private Optional<NativeFunction> find(String name, String signature) {
         try (Arena arena = Arena.ofConfined()) {
             long found = ggml.call(
                     Fn.BACKEND_REG_GET_PROC_ADDRESS,
                     ggml.call(Fn.BACKEND_DEV_BACKEND_REG, device.address()),
                     arena.allocateFrom(name));
-            if (found == 0) {
-                throw new DeviceException(ggml.name() + " lacks " + name, true);
-            }
-            return new NativeFunction(found, signature);
+            return found == 0 ? Optional.empty() : Optional.of(new NativeFunction(found, signature));
         }
     }
 
-    /** The bytes that may still be taken. Some drivers call all memory free. */
-    long room() {
+    /** The bytes that this process may have in all. Some drivers call all memory free. */
+    long capacity() {
         if (device.isProcessor()) {
-            return limitBytes - usedBytes;
+            return limitBytes;
         }
         long[] memory = device.memory();
-        long free = Math.min(memory[0], memory[1] - usedBytes) - DeviceMemory.desktopReserve(memory[1]);
-        return Math.max(0, Math.min(free, limitBytes - usedBytes));
+        return Math.clamp(
+                Math.min(memory[0] + usedBytes, memory[1]) - DeviceMemory.desktopReserve(memory[1]), 0, limitBytes);
+    }
+
+    /** The bytes that may still be taken. */
+    long room() {
+        return Math.max(0, capacity() - usedBytes);
     }
 
     /** Returns a buffer for all tensors of a context that have none yet. */

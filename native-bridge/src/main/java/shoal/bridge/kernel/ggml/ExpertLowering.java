@@ -112,9 +112,7 @@ final class ExpertLowering {
             weights = tensors.apply(
                     Fn.MUL,
                     weights,
-                    pick(
-                            tensors.repeat(graph.residence.weights.numbers(scales, scales.length), scores.shape()),
-                            experts));
+                    pick(tensors.repeat(graph.weights.numbers(scales, scales.length), scores.shape()), experts));
         }
         graph.roots.add(weights);
         return new Choices(experts, weights);
@@ -147,7 +145,7 @@ final class ExpertLowering {
     }
 
     private Tensor product(Op.Linear stacked, int experts, Tensor in, Choices choices) {
-        Tensor matrices = graph.residence.matrix(stacked.weights(), experts);
+        Tensor matrices = graph.matrix(stacked.weights(), experts);
         Tensor out = tensors.precise(
                 tensors.make(
                         Fn.MUL_MAT_ID,
@@ -158,7 +156,7 @@ final class ExpertLowering {
                         choices.experts()),
                 null);
         return stacked.bias() instanceof float[] bias
-                ? tensors.apply(Fn.ADD_ID, out, graph.residence.weights.numbers(bias, out.size(0)), choices.experts())
+                ? tensors.apply(Fn.ADD_ID, out, graph.weights.numbers(bias, out.size(0)), choices.experts())
                 : out;
     }
 

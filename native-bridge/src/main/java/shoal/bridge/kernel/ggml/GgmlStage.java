@@ -33,9 +33,9 @@ public final class GgmlStage implements CompiledStage {
     private final Passes passes;
     private final Map<CachePart.Pool, Blocks> blocks = new EnumMap<>(CachePart.Pool.class);
     private final Optional<HostRows> ahead;
-    private final String placement;
+
     private final long cacheRoom;
-    private @Nullable Residence residence;
+    private volatile @Nullable Residence residence;
     private int losses;
     private int lossesTold;
     private boolean closed;
@@ -52,10 +52,13 @@ public final class GgmlStage implements CompiledStage {
         this.kernels = kernels;
         this.program = program;
         passes = new Passes(program, kernels.launchFlops());
-        ahead = use(place -> Optional.ofNullable(place.load().ahead()));
-        placement = use(Residence::placement);
-        cacheRoom = use(
-                place -> (long) (Math.max(0, place.main.room() - MemoryPlan.workspace(program)) / Residence.GROWTH));
+        try {
+            ahead = use(place -> Optional.ofNullable(place.load().ahead()));
+            cacheRoom = use(Residence::cacheRoom);
+        } catch (RuntimeException failure) {
+            close();
+            throw failure;
+        }
     }
 
     /** Runs work on ggml's thread, and again on the CPU if the device cannot finish it. */
@@ -75,10 +78,10 @@ public final class GgmlStage implements CompiledStage {
                     place.grow(pool -> blocks(pool).end());
                     return work.apply(place);
                 } catch (DeviceException failure) {
-                    if (failure.lost() || place.main == host) {
+                    if (failure.lost() || place.main() == host) {
                         throw failure;
                     }
-                    place = retreat(place, failure, "Close other programs that use it, and load the model again.");
+                    retreat(place, failure, "Close other programs that use it, and load the model again.");
                 }
             }
         });
@@ -105,7 +108,7 @@ public final class GgmlStage implements CompiledStage {
 
     @Override
     public String placement() {
-        return placement;
+        return residence instanceof Residence place ? place.placement() : "";
     }
 
     @Override
@@ -171,6 +174,9 @@ public final class GgmlStage implements CompiledStage {
         boolean wholeTexts = program.needsWholeTexts();
         long rowBytes = (long) Float.BYTES * program.output().width();
         long written = 0;
+        // An idle stage has its speed measured with single tokens at the start of a sequence.
+        boolean working =
+                batch.tokenCount() > 1 || batch.slices().getFirst().firstPosition() >= CacheShape.PAGE_POSITIONS;
         for (Pass pass : passes.of(
                 shared,
                 Pass.begin(shared),
@@ -178,6 +184,7 @@ public final class GgmlStage implements CompiledStage {
             MemorySegment output = shared.output().asSlice(written);
             perform(place -> {
                 if (losses == before) {
+                    place.advance(working && pass.tokens().getFirst().row() == 0);
                     place.graph(pass.shape()).run(pass, output);
                 }
             });
@@ -193,21 +200,20 @@ public final class GgmlStage implements CompiledStage {
         losses++;
         perform(place -> {
             place.clearCache();
-            if (place.main == place.host) {
+            if (place.main() == place.host) {
                 throw new NoNumberException("a result is not a number");
             }
             retreat(
                     place,
-                    new DeviceException(place.main.device.id() + " has computed no finite numbers"),
+                    new DeviceException(place.main().device.id() + " has computed no finite numbers"),
                     "If the model works there, update the driver and ggml.");
         });
     }
 
-    private Residence retreat(Residence from, DeviceException why, String remedy) {
+    private void retreat(Residence from, DeviceException why, String remedy) {
         LOG.log(System.Logger.Level.WARNING, why.getMessage() + ", so its layers move to the CPU. " + remedy);
         kernels.noteFailure(why);
-        residence = from.moveToHost();
-        return residence;
+        from.banish();
     }
 
     private static boolean isFinite(MemorySegment values, long stride) {

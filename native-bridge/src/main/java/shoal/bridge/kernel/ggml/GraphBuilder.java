@@ -26,6 +26,9 @@ final class GraphBuilder {
     /** How many later tokens each token sees, or null if none does. */
     @Nullable HostRows ahead;
 
+    /** Where the operation that is being lowered has its constants. The scheduler runs it there. */
+    StageWeights weights;
+
     private final Map<Slot, Tensor> values = new HashMap<>();
     private final Map<Slot, HostRows> known = new HashMap<>();
     private int rows;
@@ -36,6 +39,7 @@ final class GraphBuilder {
         this.tensors = tensors;
         this.inputs = inputs;
         rows = shape.tokens();
+        weights = residence.weightsOf(0);
     }
 
     int rows() {
@@ -97,12 +101,14 @@ final class GraphBuilder {
 
     /** Adds or multiplies numbers that are as wide as the tensor's rows, if there are any. */
     Tensor combine(Fn function, Tensor tensor, float @Nullable [] numbers) {
-        return numbers == null
-                ? tensor
-                : tensors.apply(function, tensor, residence.weights.numbers(numbers, tensor.size(0)));
+        return numbers == null ? tensor : tensors.apply(function, tensor, weights.numbers(numbers, tensor.size(0)));
     }
 
-    Tensor linear(PreparedWeights weights, float @Nullable [] bias, Tensor in) {
-        return combine(Fn.ADD, tensors.product(residence.matrix(weights, 1), in), bias);
+    Tensor matrix(PreparedWeights matrix, int stacked) {
+        return residence.matrix(weights, matrix, stacked);
+    }
+
+    Tensor linear(PreparedWeights matrix, float @Nullable [] bias, Tensor in) {
+        return combine(Fn.ADD, tensors.product(matrix(matrix, 1), in), bias);
     }
 }

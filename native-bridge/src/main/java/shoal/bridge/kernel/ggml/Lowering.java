@@ -60,7 +60,7 @@ final class Lowering {
         while (tail > 0 && !graph.shape.finalStates() && !needsAllTokens(body.get(tail - 1))) {
             tail--;
         }
-        body.subList(0, tail).forEach(this::lower);
+        lower(body.subList(0, tail), 0);
         Tensor finalStates = graph.shape.finalStates() ? result(Objects.requireNonNull(program.finalStates())) : null;
         if (graph.shape.wanted() == 0) {
             return new Results(null, finalStates);
@@ -68,9 +68,16 @@ final class Lowering {
         if (tail < body.size()) {
             graph.narrow(new ProgramCut(program).liveAt(tail));
         }
-        body.subList(tail, body.size()).forEach(this::lower);
-        program.head().forEach(this::lower);
+        lower(body.subList(tail, body.size()), tail);
+        lower(program.head(), body.size());
         return new Results(result(program.output()), finalStates);
+    }
+
+    private void lower(List<Op> operations, int first) {
+        for (int i = 0; i < operations.size(); i++) {
+            graph.weights = graph.residence.weightsOf(first + i);
+            lower(operations.get(i));
+        }
     }
 
     private static boolean needsAllTokens(Op op) {
@@ -116,9 +123,7 @@ final class Lowering {
             case Op.MatMul op -> graph.write(op.out(), graph.linear(op.weights(), op.bias(), graph.read(op.in())));
             case ProductOp.PerHead op -> {
                 Tensor heads = tensors.swap(graph.read(op.in(), op.stacked().columns()), 1);
-                graph.write(
-                        op.out(),
-                        tensors.swap(tensors.product(graph.residence.matrix(op.stacked(), op.heads()), heads), 1));
+                graph.write(op.out(), tensors.swap(tensors.product(graph.matrix(op.stacked(), op.heads()), heads), 1));
             }
             case Op.Gate op -> change(op.gate(), gate -> tensors.gate(gate, graph.read(op.up()), op.gating()));
             case Op.Gelu op -> change(op.values(), values -> tensors.apply(Fn.GELU, values));

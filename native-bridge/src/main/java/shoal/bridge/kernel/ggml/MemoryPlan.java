@@ -18,13 +18,31 @@ final class MemoryPlan {
     private final StageProgram program;
     private final long room;
 
+    /**
+     * What a program has on the device.
+     *
+     * @param layers its first ones
+     * @param operations of those, counted through the body and the head
+     * @param expertsOnHost of those, layer by layer
+     * @param fixedBytes of weights and buffers
+     * @param cacheBytes for a usual context
+     */
+    record Share(
+            int layers, int operations, List<List<PreparedWeights>> expertsOnHost, long fixedBytes, long cacheBytes) {
+        static final Share NONE = new Share(0, 0, List.of(), 0, 0);
+
+        long bytes() {
+            return fixedBytes + cacheBytes;
+        }
+    }
+
     MemoryPlan(StageProgram program, long deviceRoom) {
         this.program = program;
         room = deviceRoom - workspace(program);
     }
 
     /** An estimate. A long prompt's experts are copied to the device, two stacks at a time. */
-    static long workspace(StageProgram program) {
+    private static long workspace(StageProgram program) {
         long logits = program.givesLogits() ? program.output().width() : 0;
         long inner = 0;
         long stack = 0;
@@ -76,10 +94,13 @@ final class MemoryPlan {
                 .sum();
     }
 
-    private long trunk(ProgramCut cut, int layers) {
+    private long cacheBytes(int layers) {
         CacheShape cache = program.cache().slice(0, layers);
-        return (long) (Residence.GROWTH * POSITIONS * cache.bytesPerPosition())
-                + SNAPSHOTS * cache.snapshotBytes()
+        return (long) (Residence.GROWTH * POSITIONS * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
+    }
+
+    private long trunk(ProgramCut cut, int layers) {
+        return cacheBytes(layers)
                 + Stream.concat(
                                 program.body().stream().limit(cut.start(layers)),
                                 layers == program.cache().layers() ? program.head().stream() : Stream.empty())
@@ -92,18 +113,29 @@ final class MemoryPlan {
                         .sum();
     }
 
-    /** The experts that stay in the host's memory, layer by layer. */
-    List<List<PreparedWeights>> expertsOnHost() {
-        long left = room - trunk(new ProgramCut(program), program.cache().layers());
+    /** The device takes so many layers whether they fit or not, and of their experts those that do. */
+    Share share(int layers) {
+        if (layers == 0) {
+            return Share.NONE;
+        }
+        var cut = new ProgramCut(program);
+        long taken = trunk(cut, layers);
         List<List<PreparedWeights>> onHost = new ArrayList<>();
-        for (Op op : program.body()) {
-            List<PreparedWeights> stacks = experts(op);
-            left -= stacks.stream().mapToLong(MemoryPlan::bytes).sum();
-            if (left < 0 && !stacks.isEmpty()) {
-                onHost.add(stacks);
+        for (Op op : program.body().subList(0, cut.start(layers))) {
+            long bytes = experts(op).stream().mapToLong(MemoryPlan::bytes).sum();
+            if (bytes > 0 && taken + bytes > room) {
+                onHost.add(experts(op));
+            } else {
+                taken += bytes;
             }
         }
-        return onHost;
+        return new Share(
+                layers,
+                cut.start(layers)
+                        + (layers == program.cache().layers() ? program.head().size() : 0),
+                onHost,
+                workspace(program) + taken - cacheBytes(layers),
+                cacheBytes(layers));
     }
 
     private static List<PreparedWeights> experts(Op any) {

@@ -44,6 +44,10 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
         backend.ggml.call(Fn.BACKEND_BUFFER_CLEAR, buffer, 0);
     }
 
+    long bytes() {
+        return planes.stream().mapToLong(Tensor::bytes).sum();
+    }
+
     /** Of one plane. */
     long blockBytes() {
         return planes.getFirst().bytes() / blocks;

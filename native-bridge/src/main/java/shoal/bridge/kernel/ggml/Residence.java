@@ -30,31 +30,131 @@ final class Residence implements AutoCloseable {
     private static final int PAGE_STEP = Pass.CELL_STEP / CacheShape.PAGE_POSITIONS;
 
     final StageProgram program;
-    final Backend main;
     final Backend host;
-    final StageWeights weights;
-    private final StageWeights hostWeights;
+    private final Backend device;
+
+    /** What it has of the device when it is alone there. */
+    private final MemoryPlan.Share whole;
+
+    private final long capacity;
     private final Map<PreparedWeights, Boolean> staysOnHost = new HashMap<>();
     private final Map<Integer, PartTensors> cache = new HashMap<>();
     private final SequencedMap<Pass.Shape, StageGraph> graphs = new LinkedHashMap<>();
-    private final List<String> notes = new ArrayList<>();
+    private MemoryPlan.Share share;
+    private StageWeights weights;
+    private StageWeights hostWeights;
+
+    /** The room for which the share was planned. */
+    private long offeredBytes;
+
+    private volatile String placement = "";
+    private boolean banished;
     private boolean spilled;
     private int graphsBuilt;
 
-    /** @param host ggml's CPU back end, which may be the main one too */
-    Residence(StageProgram program, Backend main, Backend host) {
+    /** @param host ggml's CPU back end, which may be the device too */
+    Residence(StageProgram program, Backend device, Backend host) {
         this.program = program;
-        this.main = main;
+        this.device = device;
         this.host = host;
-        int constants = 8 * (program.body().size() + program.head().size());
-        weights = new StageWeights(main, constants);
-        hostWeights = new StageWeights(host, constants);
-        List<List<PreparedWeights>> experts = new MemoryPlan(program, main.room()).expertsOnHost();
-        experts.forEach(layer -> layer.forEach(stack -> staysOnHost.put(stack, true)));
-        if (!experts.isEmpty()) {
-            notes.add("the experts of " + experts.size() + " layers on the CPU, since " + main.device.id()
-                    + " has no room for them");
+        capacity = device.residents.measure();
+        whole = new MemoryPlan(program, capacity).share(program.cache().layers());
+        weights = emptyWeights(device);
+        hostWeights = emptyWeights(host);
+        offeredBytes = device.residents.roomBeside(this);
+        share = shareOf(offeredBytes);
+        device.residents.add(this);
+    }
+
+    private StageWeights emptyWeights(Backend backend) {
+        return new StageWeights(
+                backend, 8 * (program.body().size() + program.head().size()));
+    }
+
+    private boolean isEnough(long room) {
+        return room >= Math.min(capacity, whole.bytes());
+    }
+
+    private MemoryPlan.Share shareOf(long room) {
+        var plan = new MemoryPlan(program, room);
+        return isEnough(room) ? whole : plan.share(plan.layersThatFit(0));
+    }
+
+    /** The back end of the first layer. */
+    Backend main() {
+        return share.layers() == 0 ? host : device;
+    }
+
+    long claimedBytes() {
+        return share.fixedBytes()
+                + Math.max(
+                        share.cacheBytes(),
+                        cache.values().stream()
+                                .filter(part -> part.backend() == device)
+                                .mapToLong(PartTensors::bytes)
+                                .sum());
+    }
+
+    /** The most cache that fits when it is alone. */
+    long cacheRoom() {
+        return (long) (Math.max(0, capacity - whole.fixedBytes()) / GROWTH);
+    }
+
+    /** Takes more of the device, if it lacks some and can get it. @param working whether a batch of a request comes next */
+    void advance(boolean working) {
+        Residents all = device.residents;
+        if (working) {
+            all.noteBatch(this);
         }
+        if (banished || isEnough(offeredBytes)) {
+            return;
+        }
+        if (working) {
+            all.makeRoom(this, () -> isEnough(all.roomBeside(this)));
+        }
+        // An idle stage would be sent away again from a part of its place.
+        if (all.roomBeside(this) > offeredBytes && (working || isEnough(all.roomBeside(this)))) {
+            all.measure();
+            offeredBytes = all.roomBeside(this);
+            move(shareOf(offeredBytes));
+        }
+    }
+
+    /** Moves to the CPU until there is room again. */
+    void vacate() {
+        offeredBytes = 0;
+        move(MemoryPlan.Share.NONE);
+    }
+
+    /** Moves to the CPU for good. */
+    void banish() {
+        banished = true;
+        vacate();
+    }
+
+    /** Blocks keep their numbers, so sequences notice nothing. */
+    private void move(MemoryPlan.Share next) {
+        if (next.equals(share)) {
+            return;
+        }
+        dropWeights();
+        weights = emptyWeights(device);
+        hostWeights = emptyWeights(host);
+        share = next;
+        if (next.layers() > 0) {
+            load(); // Weights go first, since a long cache can do without the device.
+            dropGraphs();
+        } else {
+            describe(List.of());
+        }
+        for (int index : List.copyOf(cache.keySet())) {
+            if (isOnHost(index) == belongsOnDevice(program.cache().part(index))) {
+                replace(index, cache(index).blocks());
+            }
+        }
+        LOG.log(
+                System.Logger.Level.INFO,
+                next.layers() + " of a stage's " + whole.layers() + " layers are now on " + device.device.id());
     }
 
     /** Loads all weights, and returns the graph of a first decode step. */
@@ -62,26 +162,50 @@ final class Residence implements AutoCloseable {
         var cells = new Pass.Range(0, Pass.CELL_STEP);
         StageGraph first =
                 graph(new Pass.Shape(1, 1, false, cells, cells, Pass.CELL_STEP, List.of(new Pass.Range(0, 1))));
-        List<String> unsupported = first.unsupported();
-        if (!unsupported.isEmpty()) {
-            notes.add(String.join(", ", unsupported) + " on the CPU, where " + main.device.id()
-                    + " has no kernel for this model's sizes or types");
-        }
+        describe(first.unsupported());
         return first;
     }
 
-    String placement() {
-        return String.join("; ", notes);
+    private void describe(List<String> unsupported) {
+        String id = device.device.id();
+        List<String> notes = new ArrayList<>();
+        if (share.layers() < whole.layers()) {
+            notes.add((whole.layers() - share.layers()) + " layers on the CPU, "
+                    + (banished ? "since " + id + " has failed" : "while others fill " + id));
+        }
+        if (!share.expertsOnHost().isEmpty()) {
+            notes.add("the experts of " + share.expertsOnHost().size() + " layers on the CPU, since " + id
+                    + " has no room for them");
+        }
+        if (!unsupported.isEmpty()) {
+            notes.add(String.join(", ", unsupported) + " on the CPU, where " + id
+                    + " has no kernel for this model's sizes or types");
+        }
+        placement = String.join("; ", notes);
     }
 
-    Tensor matrix(PreparedWeights matrix, int stacked) {
-        return (staysOnHost.computeIfAbsent(matrix, _ -> !multiplies(matrix, stacked)) ? hostWeights : weights)
-                .matrix((Matrix) matrix, stacked);
+    /** Any thread may ask. */
+    String placement() {
+        return placement;
+    }
+
+    StageWeights weightsOf(int operation) {
+        return operation < share.operations() ? weights : hostWeights;
+    }
+
+    /** @param usual where its operation has its other constants */
+    Tensor matrix(StageWeights usual, PreparedWeights matrix, int stacked) {
+        boolean onHost = usual == hostWeights
+                || staysOnHost.computeIfAbsent(
+                        matrix,
+                        _ -> share.expertsOnHost().stream().anyMatch(layer -> layer.contains(matrix))
+                                || !multiplies(matrix, stacked));
+        return (onHost ? hostWeights : weights).matrix((Matrix) matrix, stacked);
     }
 
     private boolean multiplies(PreparedWeights matrix, int stacked) {
-        try (var probe = new Tensors(main.ggml, 3)) {
-            return main.device.supports(probe.product(
+        try (var probe = new Tensors(device.ggml, 3)) {
+            return device.device.supports(probe.product(
                             probe.create(matrix.type(), matrix.columns(), matrix.rows() / stacked, stacked),
                             probe.create(GgmlType.F32, matrix.columns(), 1, stacked))
                     .address());
@@ -109,43 +233,39 @@ final class Residence implements AutoCloseable {
             if (before == null || before.blocks() < blocks) {
                 dropGraphs();
                 int step = part.pool() == CachePart.Pool.STATES ? 2 : PAGE_STEP;
-                PartTensors after = allocate(part, Math.ceilDiv((int) (blocks * GROWTH), step) * step);
-                cache.put(index, after);
-                if (before != null) {
-                    before.copyTo(0, after, 0, before.blocks());
-                    before.close();
-                }
+                replace(index, Math.ceilDiv((int) (blocks * GROWTH), step) * step);
             }
         }
     }
 
+    private void replace(int index, int blocks) {
+        PartTensors after = allocate(program.cache().part(index), blocks);
+        if (cache.put(index, after) instanceof PartTensors before) {
+            before.copyTo(0, after, 0, before.blocks());
+            before.close();
+        }
+    }
+
+    private boolean belongsOnDevice(CachePart part) {
+        return part.layer() < share.layers();
+    }
+
     private PartTensors allocate(CachePart part, int blocks) {
         CacheType type = program.cache().type();
-        boolean fits = blocks * part.blockBytes(type) <= main.room();
-        if (!fits && !spilled) {
+        boolean fits = belongsOnDevice(part)
+                && device.residents.makeRoom(this, () -> blocks * part.blockBytes(type) <= device.room());
+        if (belongsOnDevice(part) && !fits && !spilled) {
             spilled = true;
             LOG.log(
                     System.Logger.Level.WARNING,
-                    main.device.id()
+                    device.device.id()
                             + " is full, so some layers now attend on the CPU. A shorter context, or fewer models at once, is faster.");
         }
-        return PartTensors.allocate(fits ? main : host, part, type, blocks);
+        return PartTensors.allocate(fits ? device : host, part, type, blocks);
     }
 
     void clearCache() {
         cache.values().forEach(PartTensors::clear);
-    }
-
-    /** Returns a residence on the CPU with a copy of the cache, and closes this one. */
-    Residence moveToHost() {
-        dropGraphs();
-        var moved = new Residence(program, host, host);
-        cache.forEach((index, part) -> {
-            moved.cache.put(index, moved.allocate(program.cache().part(index), part.blocks()));
-            part.copyTo(0, moved.cache(index), 0, part.blocks());
-        });
-        close();
-        return moved;
     }
 
     StageGraph graph(Pass.Shape shape) {
@@ -181,16 +301,22 @@ final class Residence implements AutoCloseable {
         return new GgmlStage.Counts(last.nodes(), last.splits(), graphsBuilt, weights.mappedBytes());
     }
 
-    private void dropGraphs() {
+    private void dropWeights() {
+        dropGraphs();
+        weights.close();
+        hostWeights.close();
+        staysOnHost.clear();
+    }
+
+    void dropGraphs() {
         graphs.values().forEach(StageGraph::close);
         graphs.clear();
     }
 
     @Override
     public void close() {
-        dropGraphs();
+        device.residents.remove(this);
+        dropWeights();
         cache.values().forEach(PartTensors::close);
-        weights.close();
-        hostWeights.close();
     }
 }

@@ -90,7 +90,7 @@ final class RowLowering {
                             : tensors.apply(
                                     function,
                                     graph.read(slot, slot.width() / numbers.length),
-                                    graph.residence.weights.numbers(numbers, 1)));
+                                    graph.weights.numbers(numbers, 1)));
         }
     }
 
@@ -113,7 +113,7 @@ final class RowLowering {
             // The kernel skips two values for each stream, and would scale and shift the others.
             Tensor values = graph.read(op.values());
             Tensor padded = tensors.concat(List.of(tensors.columns(values, 0, 2 * FUSED_STREAMS), values), 0);
-            StageWeights constants = graph.residence.weights;
+            StageWeights constants = graph.weights;
             return tensors.make(
                     Fn.DSV4_HC_COMB,
                     GgmlType.F32,

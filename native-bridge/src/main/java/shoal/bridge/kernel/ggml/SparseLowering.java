@@ -96,7 +96,7 @@ final class SparseLowering {
 
     private Tensor biasByColumn(CacheOp.Compress op, float[] bias) {
         int size = op.out().width();
-        return graph.residence.weights.derived(op, op.reach(), () -> {
+        return graph.weights.derived(op, op.reach(), () -> {
             float[] turned = new float[size * op.reach()];
             for (int i = 0; i < turned.length; i++) {
                 int place = i % op.reach();

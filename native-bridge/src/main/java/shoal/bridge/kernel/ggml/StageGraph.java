@@ -34,7 +34,7 @@ final class StageGraph implements AutoCloseable {
 
     StageGraph(Residence residence, Pass.Shape shape) {
         this.residence = residence;
-        ggml = residence.main.ggml;
+        ggml = residence.main().ggml;
         StageProgram program = residence.program;
         // Memory that is never touched costs nothing, so the bound is generous.
         tensors = new Tensors(
@@ -43,7 +43,7 @@ final class StageGraph implements AutoCloseable {
                         + program.body().stream()
                                 .mapToInt(op -> mostTensors(op, shape))
                                 .sum());
-        inputs = new GraphInputs(residence.main, tensors);
+        inputs = new GraphInputs(residence.main(), tensors);
         builder = new GraphBuilder(residence, shape, tensors, inputs);
         results = new Lowering(builder).lower(program);
         size = tensors.count() + 2 * residence.constants();
@@ -66,7 +66,7 @@ final class StageGraph implements AutoCloseable {
     /** Gives the tensors their memory. */
     void allocate() {
         inputs.allocate();
-        long[] backends = LongStream.of(residence.main.address, residence.host.address)
+        long[] backends = LongStream.of(residence.main().address, residence.host.address)
                 .distinct()
                 .toArray();
         try (Arena arena = Arena.ofConfined()) {
@@ -82,7 +82,7 @@ final class StageGraph implements AutoCloseable {
         builder.onHost.forEach(
                 node -> ggml.call(Fn.BACKEND_SCHED_SET_TENSOR_BACKEND, scheduler, node, residence.host.address));
         if (ggml.call(Fn.BACKEND_SCHED_ALLOC_GRAPH, scheduler, graph) == 0) {
-            throw residence.main.full();
+            throw residence.main().full();
         }
     }
 
@@ -128,7 +128,7 @@ final class StageGraph implements AutoCloseable {
     List<String> unsupported() {
         return IntStream.range(0, nodes())
                 .mapToLong(i -> ggml.call(Fn.GRAPH_NODE, graph, i))
-                .filter(node -> !residence.main.device.supports(node))
+                .filter(node -> !residence.main().device.supports(node))
                 .mapToObj(node -> ggml.text(Fn.OP_DESC, node))
                 .distinct()
                 .toList();

@@ -39,7 +39,7 @@ final class StateLowering {
         int width = op.in().width();
         int span = (op.taps() - 1) * op.dilation() + 1;
         // ggml has each channel's taps together, and no dilation, which zeros between the taps make up for.
-        Tensor kernel = graph.residence.weights.derived(op, span, () -> {
+        Tensor kernel = graph.weights.derived(op, span, () -> {
             float[] taps = new float[width * span];
             for (int i = 0; i < op.kernel().length; i++) {
                 taps[i % width * span + i / width * op.dilation()] = op.kernel()[i];

@@ -11,6 +11,8 @@ import java.util.Map;
 public enum GgmlBuilds {
     OLDEST("ollama-0.24.0", "cpu"),
     NEWEST("ggml-" + Ggml.NEWEST_TESTED, "cpu"),
+    /** The CPU back end under another name, which makes it a device beside the host. */
+    TWIN("ggml-" + Ggml.NEWEST_TESTED, "twin"),
     /** It needs a process with the environment of {@link #lavapipe}. */
     VULKAN("ggml-" + Ggml.NEWEST_TESTED, "vulkan");
 
@@ -69,6 +71,7 @@ public enum GgmlBuilds {
                         (_, builds) -> builds.stream()
                                 .filter(file -> file.toString().contains("haswell"))
                                 .toList());
+        files.backends().put(TWIN.backend, files.backends().get(GgmlFiles.CPU));
         return new GgmlKernels(Ggml.load(files), backend, 0, 1, limitBytes, importsFiles);
     }
 }

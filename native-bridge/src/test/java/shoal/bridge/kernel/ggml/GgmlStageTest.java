@@ -22,11 +22,11 @@ import shoal.codec.base.LayerRange;
 
 /** A stage's graphs and passes. */
 class GgmlStageTest {
-    private static ModelFile file(String name) throws IOException {
+    static ModelFile file(String name) throws IOException {
         return ModelFile.open(SharedData.file("testdata/" + name + ".gguf"));
     }
 
-    private static Stage open(ModelFile file, Kernels kernels) {
+    static Stage open(ModelFile file, Kernels kernels) {
         return Architectures.open(
                 file,
                 new LayerRange(0, Architectures.config(file.header()).layers() - 1),

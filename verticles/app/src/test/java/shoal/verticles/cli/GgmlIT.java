@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -105,6 +106,48 @@ class GgmlIT {
         }
     }
 
+    /** The GPU holds the model once. The new cut is loaded beside the old one, and gets the GPU when that is gone. */
+    @Test
+    void layersThatMoveStayOnTheGpu() throws Exception {
+        PublishedModels.require(PublishedModels.SMOL + ":Q8_0");
+        installFaultyGgml();
+        Files.writeString(directory.resolve("memory"), "640");
+        // It is found beside llama.cpp, behind an installation that does not load.
+        Path broken = Files.createDirectory(directory.resolve("broken"));
+        for (String file :
+                List.of("ollama", "libggml-base.so", "libggml-cpu.so", "libggml-cuda.so", "../ggml/llama-server")) {
+            Files.createFile(broken.resolve(file));
+        }
+        program.environment(GgmlFiles.VARIABLE, "");
+        program.environment("PATH", broken + ":" + directory.resolve("ggml") + ":" + System.getenv("PATH"));
+        var desk = machine(
+                "desk",
+                TWIN,
+                "up",
+                Models.resolve(PublishedModels.SMOL + ":Q8_0").toString(),
+                "--set=coordinator.placedFor=0",
+                Program.WITHOUT_DRAFTS);
+        try (var api = new Streams(JoinIT.api(desk), 40).about(COUNT)) {
+            api.awaitHealth();
+            machine(
+                    "laptop",
+                    "cpu",
+                    "join",
+                    JoinIT.code(desk.awaitLine("others join with:  shoal join sh1-")),
+                    "--no-standby");
+            JsonNode nodes = api.awaitSwarm(
+                            swarm -> Streams.in(swarm, "serving").size() == 2)
+                    .path("nodes");
+            assertEquals(
+                    480 << 20,
+                    Math.abs(nodes.at("/0/memory_bytes").asLong()
+                            - nodes.at("/1/memory_bytes").asLong()));
+            desk.awaitLog("layers on the CPU, while others fill " + TWIN);
+            assertTrue(api.begin(1).texts().getFirst().startsWith(" 13, 14, 15, 16, 17, 18, 19, 20,"));
+            desk.awaitLog("layers are now on " + TWIN);
+        }
+    }
+
     private static void assertCountsOn(Streams.Told told, Program.Running machine) {
         assertTrue(
                 IntStream.range(13, 100)
@@ -145,6 +188,16 @@ class GgmlIT {
         assertAnswers(text, "full", "is out of memory, so its layers move to the CPU");
         assertAnswers(text, "asserts", "kernel.cpp:7: an assertion failed. The CPU computes");
         assertAnswers(text, "nan", "has computed no finite numbers, so its layers move to the CPU");
+        // A crash after the trial ends one process, and not the next.
+        Files.createFile(directory.resolve("crashes"));
+        assertNotEquals(0, tryToGenerate(TWIN).awaitExit());
+        Files.delete(directory.resolve("crashes"));
+        assertAnswers(text, "crashes", "it has crashed Shoal before, as ");
+        assertEquals(
+                0,
+                program.run("doctor", "doctor", "--store=store", "--set=compute.threads=1")
+                        .awaitExit());
+
         // A recurrent model cannot go back without a snapshot.
         model = TinyModels.file("qwen35");
         assertAnswers(generate("cpu").out(), "vanishes", "its driver reported an error. The CPU computes");
@@ -178,7 +231,13 @@ class GgmlIT {
     }
 
     private Program.Running generate(String device) {
-        Program.Running run = program.run(
+        Program.Running run = tryToGenerate(device);
+        assertEquals(0, run.awaitExit(), run::said);
+        return run;
+    }
+
+    private Program.Running tryToGenerate(String device) {
+        return program.run(
                 "generate",
                 "generate",
                 "--prompt=Once upon a time",
@@ -188,8 +247,6 @@ class GgmlIT {
                 "--no-draft",
                 "--threads=1",
                 "--device=" + device);
-        assertEquals(0, run.awaitExit(), run::said);
-        return run;
     }
 
     /** Its GPU is ggml's CPU back end under another name. */
