@@ -6,7 +6,7 @@ import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Objects;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -29,6 +29,13 @@ record CrashRecord(KernelCache cache, String key) {
     private static final Pattern IN_THE_DRIVER =
             Pattern.compile("Current thread (is native thread|.*\"" + GgmlKernels.THREAD + "\")");
 
+    /** A model's file was cut short or unplugged, or the JVM itself found no memory. */
+    private static final Pattern OTHER_CAUSE =
+            Pattern.compile("(?m)^# +(SIGBUS|EXCEPTION_IN_PAGE_ERROR|There is insufficient memory)");
+
+    /** The blame is a guess, so it ends. */
+    private static final Duration KEPT = Duration.ofDays(1);
+
     /** Notes that this process uses the device. */
     void watch() {
         String pid = String.valueOf(ProcessHandle.current().pid());
@@ -47,9 +54,11 @@ record CrashRecord(KernelCache cache, String key) {
 
     /** Returns the path of the log of a crash, or null if there was none. */
     @Nullable String find() {
-        File[] files =
-                cache.directory() instanceof Path folder ? folder.toFile().listFiles() : null;
-        for (File note : Objects.requireNonNullElse(files, new File[0])) {
+        for (File note : files(cache)) {
+            if (note.getName().endsWith(".crash")
+                    && System.currentTimeMillis() - note.lastModified() > KEPT.toMillis()) {
+                note.delete();
+            }
             Matcher name = NOTE.matcher(note.getName());
             if (name.matches() && cache.find(note.getName()) instanceof byte[] places) {
                 boolean ended = ProcessHandle.of(Long.parseLong(name.group(2))).isEmpty();
@@ -59,25 +68,36 @@ record CrashRecord(KernelCache cache, String key) {
                         .findFirst();
                 log.ifPresent(place -> cache.keep(name.group(1) + ".crash", place.getBytes(StandardCharsets.UTF_8)));
                 if (ended || log.isPresent()) {
-                    cache.forget(note.getName());
+                    note.delete();
                 }
             }
         }
         return cache.find(key + ".crash") instanceof byte[] log ? new String(log, StandardCharsets.UTF_8) : null;
     }
 
-    void forget() {
-        cache.forget(key + ".crash");
+    /** A service has another environment than a terminal, and so other keys. */
+    static void forgetAll(KernelCache cache) {
+        new CrashRecord(cache, "").find(); // It turns the logs of all devices into records.
+        Stream.of(files(cache))
+                .filter(file -> file.getName().endsWith(".crash"))
+                .forEach(File::delete);
+    }
+
+    private static File[] files(KernelCache cache) {
+        return cache.directory() instanceof Path folder && folder.toFile().listFiles() instanceof File[] all
+                ? all
+                : new File[0];
     }
 
     /** An older log is that of another process with the same id. */
     private static boolean blamesTheDriver(File log, long sinceMillis) {
+        if (!log.isFile() || log.lastModified() < sinceMillis) {
+            return false;
+        }
         try {
-            return log.isFile()
-                    && log.lastModified() >= sinceMillis
-                    && IN_THE_DRIVER
-                            .matcher(Files.readString(log.toPath(), StandardCharsets.ISO_8859_1))
-                            .find();
+            String text = Files.readString(log.toPath(), StandardCharsets.ISO_8859_1);
+            return IN_THE_DRIVER.matcher(text).find()
+                    && !OTHER_CAUSE.matcher(text).find();
         } catch (IOException unreadable) {
             return false;
         }

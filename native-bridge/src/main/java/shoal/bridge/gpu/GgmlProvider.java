@@ -46,8 +46,9 @@ public final class GgmlProvider implements TriedProvider {
         this.afresh = afresh;
     }
 
-    /** Returns a provider that repeats each trial, and replaces what was remembered. */
+    /** Forgets all crashes, and returns a provider that repeats each trial, and replaces what was remembered. */
     public GgmlProvider afresh() {
+        CrashRecord.forgetAll(cache);
         return new GgmlProvider(environment, cache, true);
     }
 
@@ -204,12 +205,8 @@ public final class GgmlProvider implements TriedProvider {
         } catch (IllegalArgumentException missing) {
             return DeviceVerdict.faulty(String.valueOf(missing.getMessage()));
         }
-        CrashRecord crashes = crashes(device);
-        if (crashes.find() instanceof String report) {
-            if (!afresh) {
-                return DeviceVerdict.faulty("it has crashed Shoal before, as " + report + " shows" + REMEDY);
-            }
-            crashes.forget();
+        if (crashes(device).find() instanceof String report) {
+            return DeviceVerdict.faulty("it has crashed Shoal before, as " + report + " shows" + REMEDY);
         }
         TrialProcess.Answer answer = ask(TrialMain.TRY, device, threads);
         List<String> row = answer.fault().isEmpty() ? answer.rows().getFirst() : List.of(answer.fault());

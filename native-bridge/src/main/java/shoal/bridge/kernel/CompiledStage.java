@@ -51,6 +51,11 @@ public interface CompiledStage extends AutoCloseable {
         return Long.MAX_VALUE;
     }
 
+    /** Whether other stages hold a part of its place on a device, so that its present speed says little. */
+    default boolean isDisplaced() {
+        return false;
+    }
+
     /** Which layers run where, if that is not all on what was asked for first; else empty. */
     default String placement() {
         return "";

@@ -45,6 +45,11 @@ final class SplitStage implements CompiledStage {
     }
 
     @Override
+    public boolean isDisplaced() {
+        return parts.stream().anyMatch(part -> part.stage().isDisplaced());
+    }
+
+    @Override
     public long mostPositions() {
         return parts.stream()
                 .mapToLong(part -> part.stage().mostPositions())

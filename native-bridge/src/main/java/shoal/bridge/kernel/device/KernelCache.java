@@ -69,10 +69,4 @@ public record KernelCache(@Nullable Path directory) {
             return; // compiled again next time
         }
     }
-
-    public void forget(String name) {
-        if (directory != null) {
-            directory.resolve(name).toFile().delete();
-        }
-    }
 }

@@ -16,7 +16,7 @@ final class Backend implements AutoCloseable {
     final GgmlDevice device;
     final long address;
     final boolean mapsFiles;
-    final Residents residents = new Residents(this);
+    final Tenants tenants = new Tenants(this);
     private final long limitBytes;
     private final long threadPool;
     private long usedBytes;

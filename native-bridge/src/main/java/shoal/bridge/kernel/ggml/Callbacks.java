@@ -46,8 +46,8 @@ final class Callbacks {
     }
 
     static void log(int level, long text, long unused) {
-        // Metal reports a failed step only here, and would return stale results.
-        if (level == ERROR && NativeFunction.text(text).contains("command buffer")) {
+        // Metal reports a failed step or mapping only here, and would return stale results or a broken buffer.
+        if (level == ERROR && NativeFunction.text(text).matches("(?s).*(command buffer|ggml_metal_buffer_map).*")) {
             GgmlThread.abandonIfCurrent(NativeFunction.text(text));
         }
         LOG.log(

@@ -172,8 +172,7 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following) {
-        return call(
-                (device, _) -> new MemoryPlan(program, device.residents.measure()).layersThatFit(following.bytes()));
+        return call((device, _) -> new MemoryPlan(program, device.tenants.measure()).layersThatFit(following.bytes()));
     }
 
     @Override

@@ -15,6 +15,7 @@ import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.NoNumberException;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
@@ -73,7 +74,7 @@ public final class GgmlStage implements CompiledStage {
                 residence = new Residence(program, main, host);
             }
             Residence place = residence;
-            while (true) {
+            for (boolean again = false; ; again = true) {
                 try {
                     place.grow(pool -> blocks(pool).end());
                     return work.apply(place);
@@ -81,7 +82,9 @@ public final class GgmlStage implements CompiledStage {
                     if (failure.lost() || place.main() == host) {
                         throw failure;
                     }
-                    retreat(place, failure, "Close other programs that use it, and load the model again.");
+                    if (again || !place.evictIdle()) {
+                        retreat(place, failure, "Close other programs that use it, and load the model again.");
+                    }
                 }
             }
         });
@@ -109,6 +112,11 @@ public final class GgmlStage implements CompiledStage {
     @Override
     public String placement() {
         return residence instanceof Residence place ? place.placement() : "";
+    }
+
+    @Override
+    public boolean isDisplaced() {
+        return residence instanceof Residence place && place.isDisplaced();
     }
 
     @Override
@@ -174,9 +182,7 @@ public final class GgmlStage implements CompiledStage {
         boolean wholeTexts = program.needsWholeTexts();
         long rowBytes = (long) Float.BYTES * program.output().width();
         long written = 0;
-        // An idle stage has its speed measured with single tokens at the start of a sequence.
-        boolean working =
-                batch.tokenCount() > 1 || batch.slices().getFirst().firstPosition() >= CacheShape.PAGE_POSITIONS;
+        boolean working = !DryRun.isUnderWay();
         for (Pass pass : passes.of(
                 shared,
                 Pass.begin(shared),

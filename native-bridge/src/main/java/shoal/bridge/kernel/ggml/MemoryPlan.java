@@ -96,7 +96,7 @@ final class MemoryPlan {
 
     private long cacheBytes(int layers) {
         CacheShape cache = program.cache().slice(0, layers);
-        return (long) (Residence.GROWTH * POSITIONS * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
+        return (long) (StageCache.GROWTH * POSITIONS * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
     }
 
     private long trunk(ProgramCut cut, int layers) {

@@ -7,10 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
 import shoal.bridge.kernel.CachePart;
-import shoal.bridge.kernel.CacheShape;
-import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
@@ -23,11 +22,10 @@ final class Residence implements AutoCloseable {
     /** Drafts and concurrent answers vary the size of a step, so several small graphs are kept. Of the large ones, the last is. */
     private static final int MOST_GRAPHS = 8;
 
-    /** The cache grows to so many times what it needs. */
-    static final double GROWTH = 1.25;
+    /** A stage that lacks room looks after so many batches whether other programs have freed some. */
+    private static final int BATCHES_BETWEEN_LOOKS = 256;
 
     private static final int SMALL_TOKENS = 16;
-    private static final int PAGE_STEP = Pass.CELL_STEP / CacheShape.PAGE_POSITIONS;
 
     final StageProgram program;
     final Backend host;
@@ -38,7 +36,7 @@ final class Residence implements AutoCloseable {
 
     private final long capacity;
     private final Map<PreparedWeights, Boolean> staysOnHost = new HashMap<>();
-    private final Map<Integer, PartTensors> cache = new HashMap<>();
+    private final StageCache cache;
     private final SequencedMap<Pass.Shape, StageGraph> graphs = new LinkedHashMap<>();
     private MemoryPlan.Share share;
     private StageWeights weights;
@@ -48,7 +46,9 @@ final class Residence implements AutoCloseable {
     private long offeredBytes;
 
     private volatile String placement = "";
+    private volatile boolean displaced;
     private boolean banished;
+    private long batches;
     private boolean spilled;
     private int graphsBuilt;
 
@@ -57,13 +57,14 @@ final class Residence implements AutoCloseable {
         this.program = program;
         this.device = device;
         this.host = host;
-        capacity = device.residents.measure();
+        cache = new StageCache(program.cache(), this::dropGraphs);
+        capacity = device.tenants.measure();
         whole = new MemoryPlan(program, capacity).share(program.cache().layers());
         weights = emptyWeights(device);
         hostWeights = emptyWeights(host);
-        offeredBytes = device.residents.roomBeside(this);
+        offeredBytes = device.tenants.roomBeside(this);
         share = shareOf(offeredBytes);
-        device.residents.add(this);
+        device.tenants.add(this);
     }
 
     private StageWeights emptyWeights(Backend backend) {
@@ -86,25 +87,27 @@ final class Residence implements AutoCloseable {
     }
 
     long claimedBytes() {
-        return share.fixedBytes()
-                + Math.max(
-                        share.cacheBytes(),
-                        cache.values().stream()
-                                .filter(part -> part.backend() == device)
-                                .mapToLong(PartTensors::bytes)
-                                .sum());
+        return share.fixedBytes() + Math.max(share.cacheBytes(), cache.bytesOn(device));
     }
 
     /** The most cache that fits when it is alone. */
     long cacheRoom() {
-        return (long) (Math.max(0, capacity - whole.fixedBytes()) / GROWTH);
+        return (long) (Math.max(0, capacity - whole.fixedBytes()) / StageCache.GROWTH);
     }
 
-    /** Takes more of the device, if it lacks some and can get it. @param working whether a batch of a request comes next */
+    /**
+     * Takes more of the device, if it lacks some and can get it.
+     *
+     * @param working whether a batch of a request comes next
+     */
     void advance(boolean working) {
-        Residents all = device.residents;
+        Tenants all = device.tenants;
         if (working) {
             all.noteBatch(this);
+        }
+        boolean looks = working && ++batches % BATCHES_BETWEEN_LOOKS == 0;
+        if (looks && spilled) {
+            cache.move(host, this::placeFor);
         }
         if (banished || isEnough(offeredBytes)) {
             return;
@@ -112,49 +115,62 @@ final class Residence implements AutoCloseable {
         if (working) {
             all.makeRoom(this, () -> isEnough(all.roomBeside(this)));
         }
+        long room = all.roomBeside(this);
         // An idle stage would be sent away again from a part of its place.
-        if (all.roomBeside(this) > offeredBytes && (working || isEnough(all.roomBeside(this)))) {
+        if (working
+                ? looks || room > offeredBytes
+                : isEnough(room - Math.max(0, cache.bytesOn(host) - whole.cacheBytes()))) {
             all.measure();
-            offeredBytes = all.roomBeside(this);
+            offeredBytes = Math.max(offeredBytes, all.roomBeside(this));
             move(shareOf(offeredBytes));
         }
     }
 
-    /** Moves to the CPU until there is room again. */
-    void vacate() {
-        offeredBytes = 0;
-        move(MemoryPlan.Share.NONE);
+    /** Moves to the CPU until there is room again. Returns false if it is there, or the host has no memory for its cache. */
+    boolean vacate() {
+        try {
+            boolean moves = share.layers() > 0;
+            move(MemoryPlan.Share.NONE);
+            offeredBytes = 0;
+            return moves;
+        } catch (DeviceException failure) {
+            if (failure.lost()) {
+                throw failure;
+            }
+            return false;
+        }
+    }
+
+    /** After an allocation has failed, sends all idle stages away. Returns whether there were any. */
+    boolean evictIdle() {
+        renewWeights(); // Their tensors may point into buffers that ggml has freed again.
+
+        return device.tenants.makeRoom(this, () -> false);
     }
 
     /** Moves to the CPU for good. */
     void banish() {
         banished = true;
-        vacate();
+        move(MemoryPlan.Share.NONE);
     }
 
-    /** Blocks keep their numbers, so sequences notice nothing. */
+    /** If an allocation fails, the stage can still compute. */
     private void move(MemoryPlan.Share next) {
         if (next.equals(share)) {
             return;
         }
-        dropWeights();
-        weights = emptyWeights(device);
-        hostWeights = emptyWeights(host);
+        cache.move(device, (layer, _) -> layer < next.layers() ? device : host);
+        renewWeights();
         share = next;
+        describe(List.of());
         if (next.layers() > 0) {
             load(); // Weights go first, since a long cache can do without the device.
-            dropGraphs();
-        } else {
-            describe(List.of());
-        }
-        for (int index : List.copyOf(cache.keySet())) {
-            if (isOnHost(index) == belongsOnDevice(program.cache().part(index))) {
-                replace(index, cache(index).blocks());
-            }
+            cache.move(host, this::placeFor);
         }
         LOG.log(
                 System.Logger.Level.INFO,
-                next.layers() + " of a stage's " + whole.layers() + " layers are now on " + device.device.id());
+                device.device.id() + " now has " + (next.layers() == whole.layers() ? "all" : next.layers())
+                        + " of a stage's " + whole.layers() + " layers");
     }
 
     /** Loads all weights, and returns the graph of a first decode step. */
@@ -181,7 +197,13 @@ final class Residence implements AutoCloseable {
             notes.add(String.join(", ", unsupported) + " on the CPU, where " + id
                     + " has no kernel for this model's sizes or types");
         }
+        displaced = !banished && !share.equals(whole);
         placement = String.join("; ", notes);
+    }
+
+    /** Any thread may ask. */
+    boolean isDisplaced() {
+        return displaced;
     }
 
     /** Any thread may ask. */
@@ -213,59 +235,44 @@ final class Residence implements AutoCloseable {
     }
 
     int constants() {
-        return weights.count() + hostWeights.count() + 2 * cache.size();
+        return weights.count()
+                + hostWeights.count()
+                + 2 * program.cache().parts().size();
     }
 
     PartTensors cache(int part) {
-        return Objects.requireNonNull(cache.get(part));
+        return cache.part(part);
     }
 
     boolean isOnHost(int part) {
         return cache(part).backend() == host;
     }
 
-    /** Grows each part of the cache to the blocks that its pool has handed out. */
     void grow(ToIntFunction<CachePart.Pool> needed) {
-        for (int index = 0; index < program.cache().parts().size(); index++) {
-            CachePart part = program.cache().part(index);
-            PartTensors before = cache.get(index);
-            int blocks = Math.max(1, needed.applyAsInt(part.pool()));
-            if (before == null || before.blocks() < blocks) {
-                dropGraphs();
-                int step = part.pool() == CachePart.Pool.STATES ? 2 : PAGE_STEP;
-                replace(index, Math.ceilDiv((int) (blocks * GROWTH), step) * step);
-            }
+        cache.grow(needed, this::placeFor);
+    }
+
+    private Backend placeFor(int layer, long bytes) {
+        if (layer >= share.layers()) {
+            return host;
         }
-    }
-
-    private void replace(int index, int blocks) {
-        PartTensors after = allocate(program.cache().part(index), blocks);
-        if (cache.put(index, after) instanceof PartTensors before) {
-            before.copyTo(0, after, 0, before.blocks());
-            before.close();
+        BooleanSupplier fits = () -> bytes <= device.room();
+        device.tenants.makeRoom(this, fits);
+        if (fits.getAsBoolean()) {
+            return device;
         }
-    }
-
-    private boolean belongsOnDevice(CachePart part) {
-        return part.layer() < share.layers();
-    }
-
-    private PartTensors allocate(CachePart part, int blocks) {
-        CacheType type = program.cache().type();
-        boolean fits = belongsOnDevice(part)
-                && device.residents.makeRoom(this, () -> blocks * part.blockBytes(type) <= device.room());
-        if (belongsOnDevice(part) && !fits && !spilled) {
+        if (!spilled) {
             spilled = true;
             LOG.log(
                     System.Logger.Level.WARNING,
                     device.device.id()
                             + " is full, so some layers now attend on the CPU. A shorter context, or fewer models at once, is faster.");
         }
-        return PartTensors.allocate(fits ? device : host, part, type, blocks);
+        return host;
     }
 
     void clearCache() {
-        cache.values().forEach(PartTensors::clear);
+        cache.clear();
     }
 
     StageGraph graph(Pass.Shape shape) {
@@ -301,6 +308,12 @@ final class Residence implements AutoCloseable {
         return new GgmlStage.Counts(last.nodes(), last.splits(), graphsBuilt, weights.mappedBytes());
     }
 
+    private void renewWeights() {
+        dropWeights();
+        weights = emptyWeights(device);
+        hostWeights = emptyWeights(host);
+    }
+
     private void dropWeights() {
         dropGraphs();
         weights.close();
@@ -315,8 +328,8 @@ final class Residence implements AutoCloseable {
 
     @Override
     public void close() {
-        device.residents.remove(this);
+        device.tenants.remove(this);
         dropWeights();
-        cache.values().forEach(PartTensors::close);
+        cache.close();
     }
 }

@@ -144,7 +144,9 @@ class GgmlIT {
                             - nodes.at("/1/memory_bytes").asLong()));
             desk.awaitLog("layers on the CPU, while others fill " + TWIN);
             assertTrue(api.begin(1).texts().getFirst().startsWith(" 13, 14, 15, 16, 17, 18, 19, 20,"));
-            desk.awaitLog("layers are now on " + TWIN);
+            desk.awaitLog(TWIN + " now has all of a stage's");
+            Program.Running status = program.run("status", "status", "--store=" + directory.resolve("stores/desk"));
+            assertTrue(status.out().matches("(?si).*desk +serving[^\\n]* on " + TWIN + ".*"), status::said);
         }
     }
 

@@ -31,9 +31,13 @@ final class NodeDevices {
         return Offloading.of(List.of(inUse(new DeviceInfo("", "", "", 0, 0, false))));
     }
 
+    long triedSpeed() {
+        return opened.verdict().bytesPerSecond();
+    }
+
     /** The speed in the trial, which stands in until a stage is measured. */
     List<Result.Speed> triedSpeeds() {
-        long speed = opened.verdict().bytesPerSecond();
+        long speed = triedSpeed();
         return speed == 0 ? List.of() : List.of(new Result.Speed("trial", speed, speed));
     }
 

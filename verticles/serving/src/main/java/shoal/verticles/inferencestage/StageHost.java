@@ -292,6 +292,11 @@ public final class StageHost implements AutoCloseable {
         return devices.all();
     }
 
+    /** The bytes of weights that its device read in a second of its trial, or 0. */
+    long triedSpeed() {
+        return devices.triedSpeed();
+    }
+
     public Offloading offloading() {
         return devices.offloading();
     }
@@ -660,15 +665,13 @@ public final class StageHost implements AutoCloseable {
 
     private void note(Open of, long tokenNanos) {
         SpeedBook book = speeds;
-        if (book != null && !GroupLeader.isHelped(of.stage().compiled())) {
+        if (book != null
+                && !GroupLeader.isHelped(of.stage().compiled())
+                && !of.stage().compiled().isDisplaced()) {
             // The planner adds the cost of the layers that do not fit a GPU.
-            long before = open.stream()
-                    .takeWhile(other -> other != of)
-                    .mapToLong(Open::takenBytes)
-                    .sum();
-            double slowdown = of.stage().placement().isEmpty()
-                    ? 1
-                    : devices.offloading().less(before).slowdown(of.takenBytes());
+
+            double slowdown =
+                    of.stage().placement().isEmpty() ? 1 : devices.offloading().slowdown(of.takenBytes());
             book.measured(of.kind(), slowdown * of.tokenBytes() * 1e9 / Math.max(1, tokenNanos), System.nanoTime());
         }
     }

@@ -2,6 +2,7 @@ package shoal.verticles.inferencestage;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
@@ -35,7 +36,7 @@ final class StageSpeed {
                         ? Batch.ofTokens(sequence, start, new int[] {token}, Batch.Wanted.LAST)
                         : Batch.ofActivations(sequence, start, 1, input, Batch.Wanted.LAST);
                 long began = System.nanoTime();
-                stage.run(batch, output);
+                DryRun.of(() -> stage.run(batch, output));
                 best = Math.min(best, System.nanoTime() - began);
             }
         }

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.kernel.DryRun;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -109,7 +110,7 @@ final class StandBy {
                     long begun = System.nanoTime();
                     if (host.find(wish.infoHash(), wish.layers())
                             == stage) { // It may have been closed while this waited.
-                        run(runs, wish, number, position, count);
+                        DryRun.of(() -> run(runs, wish, number, position, count));
                     }
                     return System.nanoTime() - begun;
                 })

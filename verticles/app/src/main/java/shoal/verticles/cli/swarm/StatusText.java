@@ -88,7 +88,7 @@ final class StatusText {
                                     : state.equals("helping") && !layers.isEmpty() ? "helping, spare" : state,
                             layers.isEmpty() ? "" : "layers " + layers(layers),
                             memory(node),
-                            speed(node));
+                            (speed(node) + device(node)).strip());
                 })
                 .toList();
         return (rows.isEmpty() ? head : head + "\n" + Columns.of(rows))
@@ -117,6 +117,12 @@ final class StatusText {
         return node.path("on_battery").asBoolean(false)
                 ? "on battery"
                 : rate == 0 ? "" : PlanText.rate(rate) + " tokens/s";
+    }
+
+    /** A device's name has a colon, and those of a CPU's kernels have none. */
+    private static String device(JsonNode node) {
+        String kernels = node.path("kernels").asString("");
+        return kernels.contains(":") ? " on " + kernels : "";
     }
 
     private static String groups(JsonNode model) {

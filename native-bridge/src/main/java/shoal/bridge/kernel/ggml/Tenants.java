@@ -3,24 +3,34 @@ package shoal.bridge.kernel.ggml;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Shares a device among the stages on it: other models, spares, and an old cut of layers that move. A newcomer gets what is left, and more
  * when another leaves or is idle. Only the {@link GgmlThread} calls it.
  */
-final class Residents {
+final class Tenants {
     /** A stage is idle once others have computed so many batches without it. By then the CPU has cost about as much time as a move. */
     static final int IDLE_BATCHES = 16;
 
+    /** It is also idle after this long, so that the next model's prompt need not begin on the CPU. */
+    static final long IDLE_NANOS = 20_000_000_000L;
+
+    private record Use(long batch, long nanos) {}
+
+    LongSupplier clock = System::nanoTime;
+
     private final Backend device;
 
-    /** The number of each one's last batch, the oldest first. */
-    private final SequencedMap<Residence, Long> lastBatches = new LinkedHashMap<>();
+    /** Each one's last batch, the oldest first. */
+    private final SequencedMap<Residence, Use> lastBatches = new LinkedHashMap<>();
 
+    private @Nullable Residence working;
     private long batches;
     private long capacity;
 
-    Residents(Backend device) {
+    Tenants(Backend device) {
         this.device = device;
     }
 
@@ -32,11 +42,12 @@ final class Residents {
     }
 
     void add(Residence one) {
-        lastBatches.put(one, batches);
+        lastBatches.put(one, new Use(batches, clock.getAsLong()));
     }
 
     void remove(Residence one) {
         lastBatches.remove(one);
+        working = working == one ? null : working;
     }
 
     long roomBeside(Residence one) {
@@ -48,20 +59,24 @@ final class Residents {
     }
 
     void noteBatch(Residence one) {
-        lastBatches.putLast(one, ++batches);
+        working = one;
+        lastBatches.putLast(one, new Use(++batches, clock.getAsLong()));
     }
 
-    /** Moves idle stages to the CPU until one that is not idle has enough. Returns whether it has. */
+    /** Moves idle stages to the CPU until there is enough, if this one computed the last batch. Returns whether any has moved. */
     boolean makeRoom(Residence one, BooleanSupplier enough) {
-        for (Residence other : lastBatches.keySet()) {
-            if (!isIdle(one) && isIdle(other) && !enough.getAsBoolean()) {
-                other.vacate();
+        boolean moved = false;
+        if (one == working) {
+            for (var other : lastBatches.entrySet()) {
+                if (other.getKey() != one && isIdle(other.getValue()) && !enough.getAsBoolean()) {
+                    moved |= other.getKey().vacate();
+                }
             }
         }
-        return enough.getAsBoolean();
+        return moved;
     }
 
-    private boolean isIdle(Residence one) {
-        return batches - lastBatches.getOrDefault(one, batches) >= IDLE_BATCHES;
+    private boolean isIdle(Use last) {
+        return batches - last.batch() >= IDLE_BATCHES || clock.getAsLong() - last.nanos() >= IDLE_NANOS;
     }
 }

@@ -7,11 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SplitKernels;
@@ -20,8 +22,8 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 
 /** Stages share the memory of devices, and move between them and the CPU in the middle of a sequence. */
-public class ResidentsTest {
-    private static final int UNTIL_IDLE = CacheShape.PAGE_POSITIONS + Residents.IDLE_BATCHES;
+public class TenantsTest {
+    private static final int UNTIL_IDLE = Tenants.IDLE_BATCHES;
 
     /** A sequence whose every step must give what it gave on a device of its own. */
     private record Answer(Stage stage, SequenceMemory sequence, List<float[]> expected, float tolerance) {
@@ -62,36 +64,51 @@ public class ResidentsTest {
 
     /** The device holds the model and one more layer. */
     public static void takeTurns(GgmlBuilds build, String name, float tolerance) throws IOException {
+        var clock = new AtomicLong();
         try (ModelFile file = GgmlStageTest.file(name);
                 Kernels roomy = build.open(Long.MAX_VALUE);
                 Stage alone = GgmlStageTest.open(file, roomy);
                 SequenceMemory sequence = alone.openSequence();
-                GgmlKernels kernels = build.open(bytes(alone, alone.config().layers()) + bytes(alone, 1));
+                GgmlKernels kernels =
+                        withClock(build.open(bytes(alone, alone.config().layers()) + bytes(alone, 1)), clock);
                 Stage older = GgmlStageTest.open(file, kernels)) {
             List<float[]> expected = Stream.generate(() -> step(alone, sequence))
-                    .limit(2 * UNTIL_IDLE)
+                    .limit(4 * UNTIL_IDLE)
                     .toList();
             int layers = alone.config().layers();
             var first = new Answer(older, older.openSequence(), expected, tolerance);
             first.goOn(CacheShape.PAGE_POSITIONS);
             try (Stage newer = GgmlStageTest.open(file, kernels)) {
                 var second = new Answer(newer, newer.openSequence(), expected, tolerance);
+                DryRun.of(() -> second.goOn(UNTIL_IDLE));
                 second.goOn(UNTIL_IDLE - 1);
+                assertTrue(newer.compiled().isDisplaced() && !older.compiled().isDisplaced());
                 assertEquals(List.of(0, layers - 1), onTheCpu(older, newer));
                 assertTrue(((GgmlStage) newer.compiled()).counts().splits() <= 2);
                 second.goOn(1);
                 assertEquals(List.of(layers, 0), onTheCpu(older, newer));
-                for (int turn = 0; turn <= Residents.IDLE_BATCHES; turn++) {
+                for (int turn = 0; turn <= Tenants.IDLE_BATCHES; turn++) {
                     first.goOn(1);
                     second.goOn(1);
                     assertEquals(List.of(layers - 1, 0), onTheCpu(older, newer));
                 }
+                clock.addAndGet(Tenants.IDLE_NANOS);
+                first.goOn(1);
+                assertEquals(List.of(0, layers), onTheCpu(older, newer));
+                clock.addAndGet(Tenants.IDLE_NANOS);
+                second.goOn(1);
+                assertEquals(List.of(layers, 0), onTheCpu(older, newer));
             }
-            first.goOn(2);
+            DryRun.of(() -> first.goOn(2));
             assertEquals(List.of(0), onTheCpu(older));
             assertEquals(1, ((GgmlStage) older.compiled()).counts().splits());
             kernels.requireNoFailure();
         }
+    }
+
+    private static GgmlKernels withClock(GgmlKernels kernels, AtomicLong nanos) {
+        kernels.call((device, _) -> device.tenants.clock = nanos::get);
+        return kernels;
     }
 
     private static List<Integer> onTheCpu(Stage... stages) {

@@ -1,0 +1,86 @@
+package shoal.bridge.kernel.ggml;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.ToIntFunction;
+import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheShape;
+
+/** The parts of a stage's cache, each on the back end that has room for it. Only the {@link GgmlThread} calls it. */
+final class StageCache implements AutoCloseable {
+    /** It grows to so many times what it needs. */
+    static final double GROWTH = 1.25;
+
+    private static final int PAGE_STEP = Pass.CELL_STEP / CacheShape.PAGE_POSITIONS;
+
+    private final CacheShape shape;
+    private final Runnable beforeChange;
+    private final Map<Integer, PartTensors> parts = new HashMap<>();
+
+    interface Placing {
+        Backend of(int layer, long bytes);
+    }
+
+    /** @param beforeChange drops the graphs, which refer to its tensors */
+    StageCache(CacheShape shape, Runnable beforeChange) {
+        this.shape = shape;
+        this.beforeChange = beforeChange;
+    }
+
+    PartTensors part(int index) {
+        return Objects.requireNonNull(parts.get(index));
+    }
+
+    long bytesOn(Backend place) {
+        return parts.values().stream()
+                .filter(part -> part.backend() == place)
+                .mapToLong(PartTensors::bytes)
+                .sum();
+    }
+
+    /** Grows each part to the blocks that its pool has handed out. */
+    void grow(ToIntFunction<CachePart.Pool> needed, Placing placing) {
+        for (int index = 0; index < shape.parts().size(); index++) {
+            CachePart part = shape.part(index);
+            int blocks = Math.max(1, needed.applyAsInt(part.pool()));
+            if (!parts.containsKey(index) || part(index).blocks() < blocks) {
+                beforeChange.run();
+                int step = part.pool() == CachePart.Pool.STATES ? 2 : PAGE_STEP;
+                int grown = Math.ceilDiv((int) (blocks * GROWTH), step) * step;
+                replace(index, placing.of(part.layer(), grown * part.blockBytes(shape.type())), grown);
+            }
+        }
+    }
+
+    /** Places the parts on one back end anew. Blocks keep their numbers, so sequences notice nothing. */
+    void move(Backend from, Placing placing) {
+        new TreeMap<>(parts).forEach((index, part) -> {
+            if (part.backend() == from) {
+                Backend to = placing.of(shape.part(index).layer(), part.bytes());
+                if (to != from) {
+                    beforeChange.run();
+                    replace(index, to, part.blocks());
+                }
+            }
+        });
+    }
+
+    private void replace(int index, Backend place, int blocks) {
+        var after = PartTensors.allocate(place, shape.part(index), shape.type(), blocks);
+        if (parts.put(index, after) instanceof PartTensors before) {
+            before.copyTo(0, after, 0, before.blocks());
+            before.close();
+        }
+    }
+
+    void clear() {
+        parts.values().forEach(PartTensors::clear);
+    }
+
+    @Override
+    public void close() {
+        parts.values().forEach(PartTensors::close);
+    }
+}
