@@ -171,13 +171,24 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
                     SequenceMemory second = here.openSequence()) {
                 return ((GgmlStage) there.compiled()).counts().mappedBytes() > 0
                         && distance(run(there, first, 1), run(here, second, 1), 0, here.outputWidth()) <= TOLERANCE
-                        && nanos(there, 1) <= MOST_IMPORT_COST * nanos(here, 1);
+                        && timeRatio(there, here) <= MOST_IMPORT_COST;
             }
         } catch (DeviceException unable) {
             return false;
         } finally {
             file.toFile().delete();
         }
+    }
+
+    /** They take turns, since a tenth is within the noise of one measurement. */
+    private double timeRatio(Stage one, Stage other) {
+        double first = Double.MAX_VALUE;
+        double second = Double.MAX_VALUE;
+        for (int turn = 0; turn < 4; turn++) {
+            first = Math.min(first, nanos(one, 1));
+            second = Math.min(second, nanos(other, 1));
+        }
+        return first / second;
     }
 
     /** The best of several runs. The first compiles kernels, so it does not use up the time. */
