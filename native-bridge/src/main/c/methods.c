@@ -11,6 +11,7 @@
 
 #ifndef _WIN32 /* Windows cannot replace a process. */
 #include <fcntl.h>
+#include <signal.h>
 #include <unistd.h>
 
 /* path: text; arguments: addresses of texts, null at the end. Returns only if that failed. */
@@ -34,6 +35,24 @@ METHOD(void, library_NativeExec_show, int32_t kept) {
     UNUSED;
     dup2(kept, STDERR_FILENO);
     close(kept);
+}
+
+static const char *abort_log;
+
+/* The handler is reset on entry, so the second signal ends the process. */
+static void log_abort(int number) {
+    static const char text[] = "Native code called abort. Its reason, if it gave one, went to standard error.\n";
+    int file = open(abort_log, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (file >= 0 && write(file, text, sizeof text - 1) >= 0) close(file);
+    raise(number);
+}
+
+/* path: text that is never freed. A handler that is there already stays. */
+METHOD(void, library_AbortLog_install, int64_t path) {
+    UNUSED;
+    struct sigaction before, action = {.sa_handler = log_abort, .sa_flags = SA_RESETHAND};
+    abort_log = (const char *)(intptr_t)path;
+    if (sigaction(SIGABRT, NULL, &before) == 0 && before.sa_handler == SIG_DFL) sigaction(SIGABRT, &action, NULL);
 }
 #endif
 

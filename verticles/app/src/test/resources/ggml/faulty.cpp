@@ -1,6 +1,7 @@
 // Stands in front of the real libggml-base, whose other functions are found through this library.
 // It has a fault while a file of that name lies in the folder FAULTS.
 #include <csignal>
+#include <cstdlib>
 #include <dlfcn.h>
 #include <fstream>
 #include <stdexcept>
@@ -51,6 +52,7 @@ bool ggml_backend_sched_alloc_graph(void *scheduler, void *graph) {
 int ggml_backend_sched_graph_compute(void *scheduler, void *graph) {
     static int steps;
     if (HAS("crashes")) raise(SIGSEGV);
+    if (HAS("aborts")) abort();
     if (HAS_ONCE("asserts")) ggml_abort("kernel.cpp", 7, "an assertion failed");
     if (HAS("vanishes") && ++steps > 5 && HAS_ONCE("vanishes")) throw std::runtime_error("ErrorDeviceLost");
     return REAL(ggml_backend_sched_graph_compute)(scheduler, graph);

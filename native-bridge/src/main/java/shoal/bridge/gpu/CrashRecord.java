@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.device.KernelCache;
 import shoal.bridge.kernel.ggml.GgmlKernels;
+import shoal.bridge.library.AbortLog;
 
 /**
  * Remembers that a driver which passed its trial has ended a process, so that a restarted machine does not crash again. Each process notes
@@ -23,6 +24,7 @@ import shoal.bridge.kernel.ggml.GgmlKernels;
  * @param key of the device and its driver
  */
 record CrashRecord(KernelCache cache, String key) {
+    private static final String ABORTED = ".aborted";
     private static final Pattern NOTE = Pattern.compile("(\\w+)\\.(\\d{1,18})\\.user");
 
     /** Drivers also have threads of their own, which the JVM does not know. */
@@ -40,13 +42,21 @@ record CrashRecord(KernelCache cache, String key) {
     void watch() {
         String pid = String.valueOf(ProcessHandle.current().pid());
         String usual = "hs_err_pid" + pid + ".log";
+        if (!(cache.directory() instanceof Path folder)) {
+            return;
+        }
+        Path aborted = folder.resolve(pid + ABORTED);
+        AbortLog.writeTo(aborted);
         String option = "-XX:ErrorFile=";
         String places = Stream.concat(
                         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
                                 .filter(each -> each.startsWith(option))
                                 .map(each ->
                                         new File(each.substring(option.length()).replace("%p", pid))),
-                        Stream.of(new File(usual), new File(System.getProperty("java.io.tmpdir"), usual)))
+                        Stream.of(
+                                new File(usual),
+                                new File(System.getProperty("java.io.tmpdir"), usual),
+                                aborted.toFile()))
                 .map(File::getAbsolutePath)
                 .collect(Collectors.joining("\n"));
         cache.keep(key + "." + pid + ".user", places.getBytes(StandardCharsets.UTF_8));
@@ -55,17 +65,20 @@ record CrashRecord(KernelCache cache, String key) {
     /** Returns the path of the log of a crash, or null if there was none. */
     @Nullable String find() {
         for (File note : files(cache)) {
-            if (note.getName().endsWith(".crash")
+            if (Stream.of(".crash", ABORTED).anyMatch(note.getName()::endsWith)
                     && System.currentTimeMillis() - note.lastModified() > KEPT.toMillis()) {
                 note.delete();
             }
             Matcher name = NOTE.matcher(note.getName());
             if (name.matches() && cache.find(note.getName()) instanceof byte[] places) {
                 boolean ended = ProcessHandle.of(Long.parseLong(name.group(2))).isEmpty();
+                // The first log decides, since the JVM aborts after its own. An older one is another process's.
                 Optional<String> log = new String(places, StandardCharsets.UTF_8)
                         .lines()
-                        .filter(place -> blamesTheDriver(new File(place), note.lastModified()))
-                        .findFirst();
+                        .filter(place ->
+                                new File(place).isFile() && new File(place).lastModified() >= note.lastModified())
+                        .findFirst()
+                        .filter(place -> place.endsWith(ABORTED) || blamesTheDriver(Path.of(place)));
                 log.ifPresent(place -> cache.keep(name.group(1) + ".crash", place.getBytes(StandardCharsets.UTF_8)));
                 if (ended || log.isPresent()) {
                     note.delete();
@@ -89,13 +102,9 @@ record CrashRecord(KernelCache cache, String key) {
                 : new File[0];
     }
 
-    /** An older log is that of another process with the same id. */
-    private static boolean blamesTheDriver(File log, long sinceMillis) {
-        if (!log.isFile() || log.lastModified() < sinceMillis) {
-            return false;
-        }
+    private static boolean blamesTheDriver(Path log) {
         try {
-            String text = Files.readString(log.toPath(), StandardCharsets.ISO_8859_1);
+            String text = Files.readString(log, StandardCharsets.ISO_8859_1);
             return IN_THE_DRIVER.matcher(text).find()
                     && !OTHER_CAUSE.matcher(text).find();
         } catch (IOException unreadable) {

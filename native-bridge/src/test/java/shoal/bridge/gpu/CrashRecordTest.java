@@ -27,7 +27,9 @@ class CrashRecordTest {
         Files.writeString(folder.resolve("card.1.user"), log.toString());
         var record = new CrashRecord(new KernelCache(folder), "card");
         assertNull(record.find());
-        Files.writeString(folder.resolve("card.1.user"), log.toString());
+        Path aborted = folder.resolve("1.aborted");
+        Files.writeString(folder.resolve("card.1.user"), log + "\n" + aborted);
+        Files.writeString(aborted, "after the log");
         Files.writeString(
                 log,
                 "#\r\n#  " + signal + " at pc=0x7f\r\nCurrent thread " + thread + "\r\n  SIGBUS: javaSignalHandler");

@@ -191,14 +191,16 @@ class GgmlIT {
         assertAnswers(text, "asserts", "kernel.cpp:7: an assertion failed. The CPU computes");
         assertAnswers(text, "nan", "has computed no finite numbers, so its layers move to the CPU");
         // A crash after the trial ends one process, and not the next.
-        Files.createFile(directory.resolve("crashes"));
-        assertNotEquals(0, tryToGenerate(TWIN).awaitExit());
-        Files.delete(directory.resolve("crashes"));
-        assertAnswers(text, "crashes", "it has crashed Shoal before, as ");
-        assertEquals(
-                0,
-                program.run("doctor", "doctor", "--store=store", "--set=compute.threads=1")
-                        .awaitExit());
+        for (String fault : List.of("crashes", "aborts")) {
+            Path file = Files.createFile(directory.resolve(fault));
+            assertNotEquals(0, tryToGenerate(TWIN).awaitExit());
+            Files.delete(file);
+            assertAnswers(text, fault, "it has crashed Shoal before, as ");
+            assertEquals(
+                    0,
+                    program.run("doctor", "doctor", "--store=store", "--set=compute.threads=1")
+                            .awaitExit());
+        }
 
         // A recurrent model cannot go back without a snapshot.
         model = TinyModels.file("qwen35");
