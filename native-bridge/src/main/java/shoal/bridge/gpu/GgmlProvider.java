@@ -216,7 +216,7 @@ public final class GgmlProvider implements TriedProvider {
                         "", Double.parseDouble(row.get(0)), Double.parseDouble(row.get(1)), Long.parseLong(row.get(2)));
     }
 
-    /** Whether an integrated GPU has shown that it can compute with a mapped file. Many drivers cannot, so that has a trial of its own. */
+    /** Whether an integrated GPU has shown that it can compute with a mapped file. A driver may crash at it, so that has a trial of its own. */
     public boolean importsFiles(String id) {
         Found device = find(id);
         return device.mayImport() && ask(TrialMain.IMPORT, device, 1).rows().contains(List.of("true"));

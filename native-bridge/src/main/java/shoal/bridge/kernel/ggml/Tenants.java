@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * when another leaves or is idle. Only the {@link GgmlThread} calls it.
  */
 final class Tenants {
-    /** A stage is idle once others have computed so many batches without it. By then the CPU has cost about as much time as a move. */
+    /** A stage is idle once others have computed so many batches without it. Stages that take turns then stay where they are. */
     static final int IDLE_BATCHES = 16;
 
     /** It is also idle after this long, so that the next model's prompt need not begin on the CPU. */
