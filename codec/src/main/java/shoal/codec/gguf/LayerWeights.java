@@ -46,6 +46,38 @@ public final class LayerWeights {
     }
 
     /**
+     * The tensors for which a stage of an unsplit model is not the sum of its layers.
+     *
+     * @param atBothEnds bytes that count with the first layer and with the last, such as an embedding that is the output head too
+     * @param everywhere those among them that every stage needs
+     */
+    public record Shared(long atBothEnds, long everywhere) {
+        /** Shards that are files each have their own copies. */
+        public static final Shared NONE = new Shared(0, 0);
+
+        public static Shared of(Gguf model, List<Part> parts) {
+            var places = new TensorPlaces(model);
+            long ends = 0;
+            long all = 0;
+            for (TensorInfo tensor : parts.size() < 2 ? List.<TensorInfo>of() : model.tensors()) {
+                String name = tensor.name();
+                if (places.layerOf(name) < 0
+                        && places.belongs(name, true, false)
+                        && places.belongs(name, false, true)) {
+                    ends += tensor.sizeBytes();
+                    all += places.belongs(name, false, false) ? tensor.sizeBytes() : 0;
+                }
+            }
+            return new Shared(ends, all);
+        }
+
+        /** What a stage takes beyond the sum of its parts; negative for a whole model. */
+        public long bytesOf(boolean isFirst, boolean isLast) {
+            return isFirst && isLast ? -atBothEnds : isFirst || isLast ? 0 : everywhere;
+        }
+    }
+
+    /**
      * The shards of a split model.
      *
      * @param metadataBytes what each shard has beside tensors: about the size of the vocabulary file

@@ -179,8 +179,7 @@ public final class MixturePlanner {
                             : limit >= kept
                                     ? node.memoryBytes()
                                     : Math.min(node.memoryBytes(), (long) (limit / kept * all));
-                    return new PlacementPlanner.Candidate(
-                            node.id(), memory, node.held(), node.pinned(), node.partNanos(), node.doubt(), node.gpu());
+                    return node.withMemory(memory);
                 })
                 .toList();
         return new PlacementPlanner.Question(

@@ -34,6 +34,30 @@ public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cut
         return weights(layers(firstPart, lastPart)) + cuts.contextBytes(firstPart, lastPart);
     }
 
+    /** The same for layers; 0 for those that are no whole part. */
+    long memory(LayerRange layers) {
+        int[] within = within(layers).toArray();
+        return within.length == 0 ? 0 : memory(within[0], within[within.length - 1]);
+    }
+
+    ModelParts withContext(int positions) {
+        return new ModelParts(ranges, bytes, cuts.withPositions(positions), privacy);
+    }
+
+    /** The longest sequence that these stages hold in so many bytes, at most as long as the costs count. */
+    int longestContext(List<LayerRange> stages, long memoryBytes) {
+        int low = 0;
+        for (int high = cuts.positions(); low < high; ) {
+            int middle = low + Math.ceilDiv(high - low, 2);
+            if (stages.stream().mapToLong(withContext(middle)::memory).sum() <= memoryBytes) {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        return low;
+    }
+
     LayerRange layers(int firstPart, int lastPart) {
         return new LayerRange(
                 ranges.get(firstPart).first(), ranges.get(lastPart).last());

@@ -1,6 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -12,7 +13,7 @@ import shoal.codec.base.NodeId;
 /**
  * Decides whether running layers should move. A move costs time and traffic, and measurements are never exact, so the
  * new plan must be clearly better. Unless it only adds nodes, it must also win with the current nodes at their best and
- * the new ones as measured.
+ * the new ones as measured. Layers also move where that brings back a context that a loss has shortened.
  */
 public final class Moving {
     /** A new plan's time must be below this share of the current one's. */
@@ -31,7 +32,7 @@ public final class Moving {
      */
     public static @Nullable PlacementPlan choose(
             PlacementPlanner.Question question, PlacementPlan best, Placement now) {
-        if (isWorth(question, best, now)) {
+        if (isWorth(question, best, now) || lengthensContext(question, best, now)) {
             return best;
         }
         Set<NodeId> present = computing(now);
@@ -63,6 +64,28 @@ public final class Moving {
                                                 .mapToLong(question.partBytes()::get)
                                                 .sum()
                                         > node.memoryBytes());
+    }
+
+    /** Whether the present nodes hold their layers but not the context that the question counts, and the plan's do. */
+    private static boolean lengthensContext(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
+        int positions = question.cuts().positions();
+        return positions > 0
+                && !fits(question, now)
+                && fits(question.withContext(MemoryAccount.leastContext(positions)), now)
+                && fits(question, plan.placement());
+    }
+
+    private static boolean fits(PlacementPlanner.Question question, Placement now) {
+        var needed = new HashMap<NodeId, Long>();
+        for (int first = 0, part = 0; part < question.partBytes().size(); part++) {
+            needed.merge(now.first(part), question.partBytes().get(part), Long::sum);
+            if (part + 1 == question.partBytes().size() || !now.first(part + 1).equals(now.first(part))) {
+                needed.merge(now.first(part), question.cuts().contextBytes(first, part), Long::sum);
+                first = part + 1;
+            }
+        }
+        return question.candidates().stream()
+                .allMatch(node -> needed.getOrDefault(node.id(), 0L) <= node.memoryBytes());
     }
 
     /** @param now the current placement, all of whose nodes must be candidates */

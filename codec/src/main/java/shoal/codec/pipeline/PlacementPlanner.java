@@ -80,6 +80,10 @@ public final class PlacementPlanner {
             return !partNanos.isEmpty() && !doubt.equals(Doubt.GUESS);
         }
 
+        Candidate withMemory(long bytes) {
+            return new Candidate(id, bytes, held, pinned, partNanos, doubt, gpu);
+        }
+
         /** Returns this node at its best possible speed. */
         Candidate fastest() {
             return scaled(doubt.leastTime());
@@ -182,6 +186,16 @@ public final class PlacementPlanner {
             return among(candidates.stream().map(as).toList());
         }
 
+        Question withContext(int positions) {
+            return new Question(
+                    partBytes, candidates, coordinator, links, sequences, keep, cuts.withPositions(positions), privacy);
+        }
+
+        /** The question that is answered soonest, for those who only want to know whether there is an answer. */
+        Question anyRoute() {
+            return new Question(partBytes, candidates, coordinator, links, 1, false, cuts, privacy);
+        }
+
         /** The same question for other nodes. */
         Question among(List<Candidate> nodes) {
             return new Question(partBytes, nodes, coordinator, links, sequences, keep, cuts, privacy);
@@ -192,8 +206,20 @@ public final class PlacementPlanner {
     public static final class NoPlacementException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
+        private final long missingBytes;
+
         public NoPlacementException(String message) {
+            this(message, 0);
+        }
+
+        public NoPlacementException(String message, long missingBytes) {
             super(message);
+            this.missingBytes = missingBytes;
+        }
+
+        /** What the largest node would need in addition; 0 if that is unknown, or would not help. */
+        public long missingBytes() {
+            return missingBytes;
         }
     }
 

@@ -14,16 +14,18 @@ import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerWeights;
 import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlan;
-import shoal.codec.pipeline.SnapshotPlan;
 
 /** What a sequence takes in the stages of a model, and what travels between them, from the model's metadata alone. */
 public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType type) {
-    /** Unless a context length is set, a stage needs room for so many positions only. */
-    public static final int LEAST_CONTEXT = 4096;
+    /** @deprecated it is the usual context, and a model can do with less; see {@link MemoryAccount} */
+    @Deprecated
+    public static final int LEAST_CONTEXT = MemoryAccount.USUAL_CONTEXT;
 
-    private static final int[] USUAL_CONTEXTS = {LEAST_CONTEXT, 32_768, 131_072};
+    private static final int[] USUAL_CONTEXTS = {MemoryAccount.USUAL_CONTEXT, 32_768, 131_072};
 
     /** Bandwidth is not measured, so a link counts as one gigabit a second. */
     private static final int NANOS_PER_BYTE = 8;
@@ -32,15 +34,13 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
         return new ContextMemory(Architectures.config(header), Architectures.layout(header), type);
     }
 
-    /** Keys and values, the live state, and the snapshots that a sequence cannot run without. */
     private long bytes(LayerRange layers, int positions) {
         CacheShape shape = layout.cacheWithDraft(layers, type);
-        return shape.bytesPerPosition() * positions + SnapshotPlan.LEAST_STATES * shape.snapshotBytes();
+        return new MemoryAccount.Stage(0, shape.bytesPerPosition(), shape.snapshotBytes()).sequenceBytes(positions);
     }
 
-    /** The context that must fit. @param chosen by the user, or 0 */
     private int required(int chosen) {
-        return Math.min(config.contextLength(), chosen == 0 ? LEAST_CONTEXT : chosen);
+        return MemoryAccount.wantedContext(config.contextLength(), chosen);
     }
 
     /** The bytes of one sequence for the usual context lengths, the model's own and a chosen one, shortest first. */
@@ -59,7 +59,22 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
 
     /** For the planner. @param chosen the context length, or 0 */
     public CutCosts cuts(List<LayerRange> parts, int chosen) {
+        return cuts(parts, chosen, LayerWeights.Shared.NONE);
+    }
+
+    /** The same for parts of one file. */
+    public CutCosts cuts(List<LayerRange> parts, int chosen, LayerWeights.Shared shared) {
         return new CutCosts() {
+            @Override
+            public int positions() {
+                return required(chosen);
+            }
+
+            @Override
+            public CutCosts withPositions(int positions) {
+                return cuts(parts, positions, shared);
+            }
+
             @Override
             public long wayNanos(int part) {
                 return NANOS_PER_BYTE
@@ -69,10 +84,11 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
             @Override
             public long contextBytes(int firstPart, int lastPart) {
                 return bytes(
-                        new LayerRange(
-                                parts.get(firstPart).first(),
-                                parts.get(lastPart).last()),
-                        required(chosen));
+                                new LayerRange(
+                                        parts.get(firstPart).first(),
+                                        parts.get(lastPart).last()),
+                                positions())
+                        + shared.bytesOf(firstPart == 0, lastPart == parts.size() - 1);
             }
         };
     }

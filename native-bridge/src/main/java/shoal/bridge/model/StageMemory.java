@@ -6,6 +6,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.pipeline.MemoryAccount;
 
 /**
  * What a stage will take, known before anything is loaded.
@@ -33,6 +34,11 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snaps
                 .sum();
         CacheShape shape = layout.cacheWithDraft(range, cacheType);
         return new StageMemory(bytes, shape.bytesPerPosition(), shape.snapshotBytes());
+    }
+
+    /** As the account of memory counts it. */
+    public MemoryAccount.Stage inAccount() {
+        return new MemoryAccount.Stage(weightsBytes, cacheBytesPerToken, snapshotBytes);
     }
 
     /** Without weights that stay on the disk or with peers. */

@@ -9,10 +9,11 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.pipeline.MemoryAccount;
 
 /** Shares a device's memory: first go the buffers of a pass, then each layer with a usual context, and the routed experts last. */
 final class MemoryPlan {
-    private static final int POSITIONS = 8_192;
+
     private static final int SNAPSHOTS = 8;
 
     private final StageProgram program;
@@ -96,7 +97,8 @@ final class MemoryPlan {
 
     private long cacheBytes(int layers) {
         CacheShape cache = program.cache().slice(0, layers);
-        return (long) (StageCache.GROWTH * POSITIONS * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
+        return (long) (StageCache.GROWTH * MemoryAccount.USUAL_CONTEXT * cache.bytesPerPosition())
+                + SNAPSHOTS * cache.snapshotBytes();
     }
 
     private long trunk(ProgramCut cut, int layers) {

@@ -12,13 +12,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongFunction;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
-import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -39,9 +40,11 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
@@ -67,8 +70,8 @@ public final class StageHost implements AutoCloseable {
     private final String order;
     private final int maxContext;
 
-    /** A stage is refused if a sequence of this length does not fit. */
-    private final int leastContext;
+    /** A stage keeps room for a sequence of this length, as far as the memory allows. */
+    private final int wantedContext;
 
     private final CacheType cacheType;
     private final long memoryBytes;
@@ -119,6 +122,10 @@ public final class StageHost implements AutoCloseable {
         /** Whether the other is another cut of the same layers, which is dropped once this one computes. */
         boolean replaces(Open other) {
             return other != this && overlaps(other.shard.piecesRoot(), other.stage.range());
+        }
+
+        Hash256 model() {
+            return modelOf(file, shard.piecesRoot());
         }
 
         boolean overlaps(Hash256 piecesRoot, LayerRange layers) {
@@ -175,7 +182,7 @@ public final class StageHost implements AutoCloseable {
         speeds = notes == null ? null : new SpeedBook(notes, kernelsName + " " + compute.threadCount());
         order = orderOf(kernels);
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
-        leastContext = compute.contextLength() == 0 ? ContextMemory.LEAST_CONTEXT : maxContext;
+        wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
         cacheType = CacheType.of(compute.cache());
         gpuBytes = compute.memoryBytes() == 0 ? devices.dedicatedBytes() : 0;
         memoryBytes = memoryBytes(compute) + gpuBytes;
@@ -321,7 +328,7 @@ public final class StageHost implements AutoCloseable {
     List<Stage> allLayersOf(Hash256 model) {
         List<Stage> own = open.stream()
                 .filter(known -> known.shard().piecesRoot().equals(model)
-                        || model.toHex().equals(known.file().header().text(ShardKeys.MODEL_ROOT)))
+                        || known.model().equals(model))
                 .map(Open::stage)
                 .sorted(Comparator.comparing((Stage stage) -> stage.range().first())
                         .thenComparing(stage -> -stage.range().count()))
@@ -343,22 +350,39 @@ public final class StageHost implements AutoCloseable {
         return !before.equals(stages.stream().map(this::room).toList());
     }
 
-    /** Stages get equal shares of what the weights leave, and one whole context at least. */
+    /** A model's stages on this node hold equally long sequences, in what the other models leave them. */
     StageRoom room(Stage stage) {
         List<Open> all = usable();
-        long weights =
-                all.stream().mapToLong(known -> known.memory().weightsBytes()).sum();
-        long share = (Math.min(fillBytes, memoryBytes - draftBytes) - weights) / Math.max(1, all.size());
-        List<StageMemory> together = all.stream()
-                .filter(other -> all.stream().noneMatch(own -> own.stage() == stage && own.replaces(other)))
-                .map(Open::memory)
+        if (!(all.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open self)) {
+            throw CommandException.notLoaded();
+        }
+        Map<Boolean, List<Open>> isOwn = all.stream()
+                .filter(other -> !self.replaces(other))
+                .collect(Collectors.partitioningBy(other -> other.model().equals(self.model())));
+        List<MemoryAccount.Stage> own = isOwn.getOrDefault(true, List.of()).stream()
+                .map(known -> known.memory().inAccount())
                 .toList();
-        int context = Math.clamp(
-                StageRoom.longestContext(together, memoryBytes - draftBytes),
-                Math.min(leastContext, stage.contextLength()),
-                stage.contextLength());
+        List<Open> others = isOwn.getOrDefault(false, List.of());
+        long taken = others.stream().mapToLong(Open::takenBytes).sum();
+        long sequences = taken
+                - others.stream()
+                        .mapToLong(known -> known.memory().weightsBytes())
+                        .sum();
+        int wanted = Math.min(wantedContext, stage.contextLength());
+        LongFunction<MemoryAccount> within =
+                bytes -> new MemoryAccount(bytes, own).beside(taken, Math.max(0, sequences), wanted);
+        int context = Math.max(
+                MemoryAccount.leastContext(wanted),
+                within.apply(memoryBytes - draftBytes).longestContext(stage.contextLength()));
+        long share = within.apply(Math.min(fillBytes, memoryBytes - draftBytes))
+                .shareOf(self.memory().inAccount(), wanted);
         return StageRoom.of(stage.memory(), share, context)
-                .within(Math.max(leastContext, stage.compiled().mostPositions()));
+                .within(Math.max(wantedContext, stage.compiled().mostPositions()));
+    }
+
+    /** The pieces root of the whole model that this file is, or is a shard of. */
+    private static Hash256 modelOf(ModelFile file, Hash256 piecesRoot) {
+        return file.header().text(ShardKeys.MODEL_ROOT) instanceof String root ? Hash256.parse(root) : piecesRoot;
     }
 
     /** The model families that stages can be opened for. */
@@ -366,9 +390,10 @@ public final class StageHost implements AutoCloseable {
         return Architectures.names();
     }
 
-    /** What stages may take in all under these settings. */
+    /** What stages may take in all under these settings: the machine's offer without the process itself. */
     public static long memoryBytes(Profile.Compute compute) {
-        return compute.memoryBytes() == 0 ? withoutReserve(machineMemoryBytes()) : compute.memoryBytes();
+        return MemoryAccount.usableBytes(
+                compute.memoryBytes() == 0 ? withoutReserve(machineMemoryBytes()) : compute.memoryBytes());
     }
 
     /** What stages may take in all. */
@@ -423,10 +448,10 @@ public final class StageHost implements AutoCloseable {
             if (tensors != null && early != null && !tensors.isWhole()) {
                 return arrive(opened(wish, file, stage, needed, held), tensors, early);
             }
-            if (stage.compiled().mostPositions() < stage.contextLength() && leastContext < stage.contextLength()) {
+            if (stage.compiled().mostPositions() < stage.contextLength() && wantedContext < stage.contextLength()) {
                 LOG.warn(
                         "the GPU's memory limits the context to {} tokens. --context asks for more, at a lower speed.",
-                        Math.max(leastContext, stage.compiled().mostPositions()));
+                        Math.max(wantedContext, stage.compiled().mostPositions()));
             }
             if (!stage.placement().isEmpty()) {
                 LOG.info("layers {}, counted from 0: {}", wish.layers(), stage.placement());
@@ -532,16 +557,26 @@ public final class StageHost implements AutoCloseable {
     private synchronized Reserved reserve(ModelFile file, Local.OpenStage wish, ExpertRegistry mixture) {
         LayerRange layers = wish.layers();
         StageMemory needs = Architectures.memory(file.header(), layers, cacheType);
-        int context = Math.min(leastContext, Architectures.config(file.header()).contextLength());
-        long needed = StageRoom.neededBytes(needs, context);
+        int wanted = Math.min(wantedContext, Architectures.config(file.header()).contextLength());
+        int least = MemoryAccount.leastContext(wanted);
         // Another cut of the same layers maps the same bytes, and is dropped once this one computes.
-        long taken = reservedBytes
-                + open.stream()
-                        .filter(stage -> !stage.overlaps(wish.piecesRoot(), layers))
-                        .mapToLong(Open::takenBytes)
-                        .sum();
+        List<Open> staying = open.stream()
+                .filter(stage -> !stage.overlaps(wish.piecesRoot(), layers))
+                .toList();
+        long taken =
+                reservedBytes + staying.stream().mapToLong(Open::takenBytes).sum();
         taken += experts.bytesBeside(
                 open.stream().map(Open::held).filter(Objects::nonNull).toList(), wish.piecesRoot());
+        // Experts are paged before the context is shortened.
+        long pageable =
+                mixture.isEmpty() || !experts.pages() ? 0 : mixture.totalBytes() - ExpertSlots.leastBytes(mixture);
+        int context = Math.max(
+                least,
+                new MemoryAccount(
+                                memoryBytes - taken,
+                                List.of(needs.less(pageable).inAccount()))
+                        .longestContext(wanted));
+        long needed = needs.inAccount().bytes(context);
         long trunk = needed - mixture.totalBytes();
         NodeExperts.Limits limits =
                 experts.limitsFor(wish, mixture, memoryBytes - taken - trunk, memoryBytes - gpuBytes - taken - trunk);
@@ -549,6 +584,12 @@ public final class StageHost implements AutoCloseable {
             needed = trunk + limits.shareBytes();
             taken -= experts.yieldedBytes(wish, limits);
         }
+        // The model's other stages make do with the least context too.
+        taken -= staying.stream()
+                .filter(stage -> stage.model().equals(modelOf(file, wish.piecesRoot())))
+                .mapToLong(stage -> Math.max(
+                        0, stage.takenBytes() - stage.memory().inAccount().bytes(least)))
+                .sum();
         if (needed > memoryBytes - taken) {
             throw new CommandException(
                     ErrorCode.MEMORY,

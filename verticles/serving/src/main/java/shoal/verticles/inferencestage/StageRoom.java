@@ -1,6 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import java.util.List;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.model.StageMemory;
 import shoal.codec.pipeline.SnapshotPlan;
@@ -14,21 +13,6 @@ import shoal.codec.pipeline.SnapshotPlan;
  */
 record StageRoom(int pages, int snapshotPages, int contextLength) {
     private static final int MAX_PAGES = 1 << 24;
-
-    /** The bytes of a stage with one sequence of so many positions. */
-    static long neededBytes(StageMemory stage, int positions) {
-        return stage.weightsBytes()
-                + stage.cacheBytesPerToken() * positions
-                + SnapshotPlan.LEAST_STATES * stage.snapshotBytes();
-    }
-
-    /** The longest sequence that all these stages can hold at once. */
-    static long longestContext(List<StageMemory> stages, long memoryBytes) {
-        long fixed = stages.stream().mapToLong(stage -> neededBytes(stage, 0)).sum();
-        long perToken =
-                stages.stream().mapToLong(StageMemory::cacheBytesPerToken).sum();
-        return perToken == 0 ? Long.MAX_VALUE : (memoryBytes - fixed) / perToken;
-    }
 
     /** @param shareBytes what all its sequences may fill, if that is more than one whole context */
     static StageRoom of(StageMemory stage, long shareBytes, int contextLength) {

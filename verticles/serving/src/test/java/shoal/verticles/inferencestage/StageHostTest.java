@@ -50,7 +50,7 @@ class StageHostTest {
     }
 
     @Test
-    void aContextThatDoesNotFitIsShortenedUnlessItWasAskedFor(@TempDir Path folder) throws IOException {
+    void aContextThatDoesNotFitIsShortenedDownToTheLeast(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("long.gguf");
         RandomModel.write(
                 new Recipe("long", Recipe.Family.LLAMA, 1, 32, 1, 1, 32, 32, 1024, 262_144, 1e6f, 0, 0, 0, true),
@@ -74,8 +74,17 @@ class StageHostTest {
             assertTrue(host.leaveToDrafts(0));
             assertEquals(alone, host.room(stage));
         }
+        long weights;
         try (var host =
                 new StageHost(profile.set("compute.contextLength=20000").read().compute())) {
+            assertTrue(host.open(wish).memoryBytes() <= 2_000_000);
+            Stage stage = host.find(Hash256.ZERO, layers);
+            weights = stage.memory().weightsBytes();
+            assertEquals((2_000_000 - weights) / 128, host.room(stage).contextLength());
+        }
+        try (var host = new StageHost(profile.set("compute.memoryBytes=" + (weights + 255 * 128))
+                .read()
+                .compute())) {
             assertEquals(
                     ErrorCode.MEMORY,
                     assertThrows(CommandException.class, () -> host.open(wish)).code());

@@ -1,62 +1,118 @@
 package shoal.verticles.cli.machine;
 
-import java.util.ArrayList;
-import java.util.Comparator;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.ToLongFunction;
 import shoal.codec.base.ByteSize;
-import shoal.codec.pipeline.Moving;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.pipeline.Fitting;
+import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.swarm.Capacity;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Where a model would run as a pipeline, and how fast for one answer.
+ * Where the planner would put a model, and how fast one answer would be.
  *
- * @param machines empty if it does not fit
+ * @param machines empty if it does not fit, or may not
+ * @param missingBytes 0 if it fits, or may
+ * @param shortContext the longest sequence, if the machines hold less than was asked for; else 0
  * @param tokensPerSecond 0 if it does not fit, generates no text, or no speed is known
  */
-public record Forecast(List<String> machines, long missingBytes, double tokensPerSecond) {
-    /** As the planner does, it takes one machine unless several are clearly faster. */
+public record Forecast(List<String> machines, long missingBytes, int shortContext, double tokensPerSecond) {
+    private static final NodeId ASKER = id("");
+
     static Forecast of(ModelNeeds model, SwarmCapacity swarm) {
-        List<Capacity> fastestFirst = swarm.machines().stream()
-                .sorted(Comparator.comparingDouble((Capacity machine) -> -swarm.speed(machine, model))
-                        .thenComparingLong(machine -> -machine.memoryBytes()))
-                .toList();
-        Forecast spread = filling(fastestFirst, model, swarm);
-        return fastestFirst.stream()
-                .map(machine -> filling(List.of(machine), model, swarm))
-                .filter(alone -> alone.fits() && alone.tokensPerSecond >= Moving.WORTH * spread.tokensPerSecond)
-                .max(Comparator.comparingDouble(Forecast::tokensPerSecond))
-                .orElse(spread);
+        Map<NodeId, Capacity> machines = new HashMap<>();
+        swarm.machines().forEach(machine -> machines.put(id("member " + machine.name()), machine));
+        ToLongFunction<NodeId> distance =
+                id -> machines.get(id) instanceof Capacity machine ? machine.roundTripNanos() / 2 : 0;
+        var question = new PlacementPlanner.Question(
+                model.parts().stream().map(LayerWeights.Part::memoryBytes).toList(),
+                machines.entrySet().stream()
+                        .map(each -> candidate(each.getKey(), each.getValue(), model, swarm))
+                        .toList(),
+                ASKER,
+                (from, to) -> from.equals(to)
+                        ? 0
+                        : Math.max(1, Math.max(distance.applyAsLong(from), distance.applyAsLong(to))),
+                1,
+                false,
+                model.costs());
+        Fitting.Fit fit;
+        try {
+            fit = Fitting.dense(List.of(new Fitting.Cut(model.parts(), question)))
+                    .place();
+        } catch (PlacementPlanner.NoPlacementException refusal) {
+            return new Forecast(List.of(), machines.isEmpty() ? model.memoryBytes() : refusal.missingBytes(), 0, 0);
+        }
+        int shortContext = fit.context() < model.costs().positions() ? fit.context() : 0;
+        if (shortContext > 0 && model.isEstimate()) {
+            return new Forecast(
+                    List.of(), 0, 0, 0); // The room for the usual context is all that covers the estimate's error.
+        }
+        return new Forecast(
+                fit.plan().runs().stream()
+                        .map(run ->
+                                Objects.requireNonNull(machines.get(run.node())).name())
+                        .distinct()
+                        .sorted()
+                        .toList(),
+                0,
+                shortContext,
+                question.candidates().getFirst().partNanos().isEmpty()
+                        ? 0
+                        : 1 / (fit.plan().tokenNanos() / 1e9 + SwarmCapacity.TOKEN_SECONDS));
     }
 
-    private static Forecast filling(List<Capacity> machines, ModelNeeds model, SwarmCapacity swarm) {
-        var used = new ArrayList<String>();
-        long left = model.memoryBytes();
-        double seconds = 0;
-        for (Capacity machine : machines) {
-            long taken = Math.min(left, machine.memoryBytes());
-            if (taken > 0) {
-                used.add(machine.name());
-                left -= taken;
-                seconds += (double) taken / model.memoryBytes() * model.tokenBytes() / swarm.speed(machine, model)
-                        + machine.roundTripNanos() / 1e9;
-            }
-        }
-        return left > 0
-                ? new Forecast(List.of(), left, 0)
-                : new Forecast(used, 0, model.tokenBytes() == 0 ? 0 : 1 / seconds);
+    private static PlacementPlanner.Candidate candidate(
+            NodeId id, Capacity machine, ModelNeeds model, SwarmCapacity swarm) {
+        double speed = swarm.speed(machine, model.type());
+        // A token passes only some of a mixture's experts.
+        double read = (double) model.tokenBytes()
+                / Math.max(
+                        1,
+                        model.parts().stream()
+                                .mapToLong(LayerWeights.Part::tokenBytes)
+                                .sum());
+        return new PlacementPlanner.Candidate(
+                id,
+                machine.memoryBytes(),
+                Set.of(),
+                null,
+                speed == 0 || read == 0
+                        ? List.of()
+                        : model.parts().stream()
+                                .map(part -> Math.min(
+                                        Long.MAX_VALUE / 1_000_000, Math.round(1e9 * read * part.tokenBytes() / speed)))
+                                .toList(),
+                PlacementPlanner.Doubt.NONE,
+                machine.gpu());
+    }
+
+    private static NodeId id(String name) {
+        return new NodeId(Hash256.sha256(name.getBytes(StandardCharsets.UTF_8)));
     }
 
     public boolean fits() {
-        return missingBytes == 0;
+        return !machines.isEmpty();
     }
 
     public String where() {
-        return fits()
-                ? "fits on " + String.join(" + ", machines) + (machines.size() == 1 ? " alone" : "")
-                : "needs " + ByteSize.text(missingBytes) + " more memory";
+        if (!fits()) {
+            return missingBytes == 0
+                    ? "may fit, with a short context"
+                    : "needs " + ByteSize.text(missingBytes) + " more memory";
+        }
+        return "fits on " + String.join(" + ", machines) + (machines.size() == 1 ? " alone" : "")
+                + (shortContext == 0 ? "" : String.format(Locale.ROOT, " with a context of %,d tokens", shortContext));
     }
 
     /** Empty if there is none. */
@@ -73,6 +129,9 @@ public record Forecast(List<String> machines, long missingBytes, double tokensPe
         ObjectNode json =
                 JsonMapper.shared().createObjectNode().put("fits", fits()).put("missing_bytes", missingBytes);
         machines.forEach(json.putArray("machines")::add);
+        if (shortContext > 0) {
+            json.put("context", shortContext);
+        }
         return tokensPerSecond == 0
                 ? json.putNull("tokens_per_second")
                 : json.put("tokens_per_second", Math.round(100 * tokensPerSecond) / 100.0);

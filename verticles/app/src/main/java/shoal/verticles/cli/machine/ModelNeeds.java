@@ -3,6 +3,7 @@ package shoal.verticles.cli.machine;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
@@ -11,27 +12,55 @@ import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.hub.Catalogue;
 
 /**
  * What a model asks of the machines.
  *
- * @param memoryBytes its weights and one sequence
+ * @param parts between which it can be cut
+ * @param isEstimate whether they are made up from the file's size, for want of its header
  * @param tokenBytes that one token reads; 0 for a model that generates no text
  * @param type of most of those bytes
  */
-public record ModelNeeds(long memoryBytes, long tokenBytes, GgmlType type) {
-    /** Without a header: most models need less than this, and less than their own size, for 4,096 tokens. */
+public record ModelNeeds(
+        List<LayerWeights.Part> parts, CutCosts costs, boolean isEstimate, long tokenBytes, GgmlType type) {
+    /** Without a header: most models need less than this, and less than their own size, for the usual context. */
     private static final long CONTEXT_BYTES = 1L << 30;
 
+    /** Few large models have fewer layers, so a real one can be cut at least as finely. */
+    private static final int ASSUMED_LAYERS = 24;
+
     public static ModelNeeds of(Catalogue.Entry entry) {
-        return new ModelNeeds(
-                entry.size() + Math.min(entry.size(), CONTEXT_BYTES),
-                entry.embeds() ? 0 : Math.round(entry.size() * entry.activeShare()),
-                entry.type());
+        return estimate(
+                entry.size(), entry.embeds() ? 0 : Math.round(entry.size() * entry.activeShare()), entry.type());
     }
 
-    /** @param contextLength 0 for the least that a node accepts */
+    static ModelNeeds estimate(long fileBytes, long tokenBytes, GgmlType type) {
+        long layerBytes = Math.ceilDiv(fileBytes, ASSUMED_LAYERS);
+        List<LayerRange> layers = IntStream.range(0, ASSUMED_LAYERS)
+                .mapToObj(layer -> new LayerRange(layer, layer))
+                .toList();
+        return new ModelNeeds(
+                layers.stream()
+                        .map(layer -> new LayerWeights.Part(layer, layerBytes, layerBytes))
+                        .toList(),
+                CutCosts.even(
+                        layers,
+                        Math.min(fileBytes, CONTEXT_BYTES) / MemoryAccount.USUAL_CONTEXT / ASSUMED_LAYERS,
+                        MemoryAccount.USUAL_CONTEXT),
+                true,
+                tokenBytes,
+                type);
+    }
+
+    /** The weights, and one sequence. */
+    public long memoryBytes() {
+        return parts.stream().mapToLong(LayerWeights.Part::memoryBytes).sum() + costs.contextBytes(0, parts.size() - 1);
+    }
+
+    /** @param contextLength 0 for the usual one */
     public static ModelNeeds of(Gguf header, ContextMemory context, int contextLength) {
         LayerRange layers = context.config().allLayers();
         ExpertRegistry experts = ExpertRegistry.of(header);
@@ -44,9 +73,14 @@ public record ModelNeeds(long memoryBytes, long tokenBytes, GgmlType type) {
                             : tensor.sizeBytes(),
                     Long::sum);
         }
+        List<LayerWeights.Part> parts = LayerWeights.ofLayers(header);
         return new ModelNeeds(
-                header.tensors().stream().mapToLong(TensorInfo::sizeBytes).sum()
-                        + context.cuts(List.of(layers), contextLength).contextBytes(0, 0),
+                parts,
+                context.cuts(
+                        parts.stream().map(LayerWeights.Part::layers).toList(),
+                        contextLength,
+                        LayerWeights.Shared.of(header, parts)),
+                false,
                 Architectures.pooling(header) != null
                         ? 0
                         : read.values().stream().mapToLong(Long::longValue).sum(),

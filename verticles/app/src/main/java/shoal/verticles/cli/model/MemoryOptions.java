@@ -7,7 +7,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
-import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.arch.Architectures;
@@ -16,6 +15,7 @@ import shoal.codec.draft.SiblingSize;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.inferencestage.StageHost;
@@ -58,7 +58,7 @@ public final class MemoryOptions {
             return 0;
         } else if (asked == 0) {
             // The system and other programs keep a quarter of a machine that was not told how much to give.
-            long spare = spareBytes(header, Math.max(positions, ContextMemory.LEAST_CONTEXT), cacheType)
+            long spare = spareBytes(header, Math.max(positions, MemoryAccount.USUAL_CONTEXT), cacheType)
                     - (maxMemory == null ? limitBytes() / 4 : 0);
             limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() + spare);
         }

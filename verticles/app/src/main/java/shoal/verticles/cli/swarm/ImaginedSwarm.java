@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -32,7 +33,9 @@ import shoal.codec.group.ChoiceReport;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
@@ -146,7 +149,7 @@ final class ImaginedSwarm {
                 throw new MalformedException("a node's name is '" + name + "'; it must be a text of its own");
             }
             names.put(id(name), name);
-            memory.put(id(name), bytes("memory of " + name, node.path("memory")));
+            memory.put(id(name), MemoryAccount.usableBytes(bytes("memory of " + name, node.path("memory"))));
             paging.put(
                     id(name),
                     new Result.Paging(
@@ -261,16 +264,32 @@ final class ImaginedSwarm {
                 links,
                 sequences,
                 false,
-                needs == null ? CutCosts.NONE : needs.cuts(ranges, length));
+                needs == null
+                        ? CutCosts.NONE
+                        : needs.cuts(
+                                ranges,
+                                length,
+                                split ? LayerWeights.Shared.NONE : LayerWeights.Shared.of(header, parts)));
         paging.values().stream()
                 .filter(node -> node.limitBytes() > 0)
                 .forEach(node -> ExpertSlots.requireRoom(experts, node.limitBytes()));
-        MixturePlanner.Choice mixture = experts.isEmpty()
-                ? null
-                : new MixturePlanner(question, new MixturePlanner.Mixture(experts, parts), paging).choose("auto", null);
-        if (mixture != null) {
-            question = mixture.chosen().question();
+        Fitting.Fit fit = new Fitting(
+                        List.of(new Fitting.Cut(parts, question)),
+                        cut -> experts.isEmpty()
+                                ? null
+                                : new MixturePlanner(cut.question(), new MixturePlanner.Mixture(experts, parts), paging)
+                                        .choose("auto", null))
+                .place();
+        if (fit.context() < length) {
+            throw new PlacementPlanner.NoPlacementException(String.format(
+                    Locale.ROOT,
+                    "there is too little memory for a context of %,d tokens; these machines hold %,d.",
+                    length,
+                    fit.context()));
         }
+        int wanted = question.cuts().positions();
+        question = fit.cut().question();
+        MixturePlanner.Choice mixture = fit.mixture();
         PlacementPlan plan = PlacementPlanner.explain(question);
         Function<NodeId, String> called = node -> names.getOrDefault(node, node.toHex());
         Map<String, Object> report = PlanReport.of(model.fileName(), ranges, question, plan, called);
@@ -278,10 +297,13 @@ final class ImaginedSwarm {
             report.put("mixture", PlanReport.of(mixture, called));
         }
         if (needs != null) {
-            report.put("memory", needs.report(ranges, question.partBytes(), plan, length));
+            report.put("memory", needs.report(ranges, question.partBytes(), plan, fit.context()));
+            report.put("context", fit.context());
+            report.put("wanted_context", wanted);
         }
         if (needs != null && (mixture == null || mixture.chosen().kind() == MixturePlanner.Kind.LAYERS)) {
-            GroupQuestion groups = groups(question, stages(plan, parts, split, new GroupWork(needs, kind, length)));
+            GroupQuestion groups =
+                    groups(question, stages(plan, parts, split, new GroupWork(needs, kind, fit.context())));
             report.put("choices", new ChoiceReport(question, groups, called).of(GroupPlanner.plan(groups), Map.of()));
         }
         return report;

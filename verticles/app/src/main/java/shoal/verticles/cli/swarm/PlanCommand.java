@@ -17,13 +17,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Frame;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.CoordinatorHttp;
-import shoal.verticles.cli.machine.Forecast;
 import shoal.verticles.cli.machine.ModelNeeds;
 import shoal.verticles.cli.machine.SwarmCapacity;
 import shoal.verticles.cli.machine.SwarmPage;
@@ -140,13 +140,12 @@ public final class PlanCommand implements Callable<Integer> {
         try {
             return ImaginedSwarm.of(swarm, preview.header(), needs).plan(preview, wish, context);
         } catch (PlacementPlanner.NoPlacementException tooLarge) {
-            Forecast forecast = swarm.forecast(needs);
-            if (forecast.fits()) {
+            if (tooLarge.missingBytes() == 0) {
                 throw tooLarge;
             }
             throw new IOException(
-                    preview.fileName() + " " + forecast.where()
-                            + ". Add a machine with 'shoal invite', or find a smaller model with 'shoal search'.",
+                    preview.fileName() + " needs " + ByteSize.text(tooLarge.missingBytes())
+                            + " more memory. Add a machine with 'shoal invite', or find a smaller model with 'shoal search'.",
                     tooLarge);
         }
     }

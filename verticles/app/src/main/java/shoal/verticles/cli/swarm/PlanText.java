@@ -89,6 +89,13 @@ final class PlanText {
                                 plan.path("model").asString() + " has "
                                         + plan.path("layers").asInt() + " layers.",
                                 "It runs best on " + where + ", at about " + rate(one) + " tokens a second.",
+                                plan.path("context").asInt(0)
+                                                < plan.path("wanted_context").asInt(0)
+                                        ? String.format(
+                                                Locale.ROOT,
+                                                "The memory limits its context to %,d tokens.",
+                                                plan.path("context").asInt())
+                                        : "",
                                 many > 1.2 * one
                                         ? "Several answers at once reach up to " + rate(many) + " together."
                                         : "")

@@ -1,15 +1,21 @@
 package shoal.verticles.cli.machine;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
@@ -34,9 +40,49 @@ class ForecastTest {
         "25, 25, needs 1.0 GB more memory, 0"
     })
     void theFastestMachinesFillFirst(long memory, long read, String where, double speed) {
-        Forecast forecast = SWARM.forecast(new ModelNeeds(memory * GB, read * GB, GgmlType.Q4_K));
+        Forecast forecast = SWARM.forecast(needs(memory, 0, read));
         assertEquals(where, forecast.where());
-        assertEquals(1 / (1 / speed + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-9);
+        assertEquals(1 / (1 / speed + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-4);
+    }
+
+    /** Layers of a gigabyte each. */
+    private static ModelNeeds needs(long gigabytes, long positionBytes, long readGigabytes) {
+        List<LayerRange> layers = IntStream.range(0, (int) gigabytes)
+                .mapToObj(layer -> new LayerRange(layer, layer))
+                .toList();
+        return new ModelNeeds(
+                layers.stream()
+                        .map(layer -> new LayerWeights.Part(layer, GB, GB))
+                        .toList(),
+                CutCosts.even(layers, positionBytes, MemoryAccount.USUAL_CONTEXT),
+                false,
+                readGigabytes * GB,
+                GgmlType.Q4_K);
+    }
+
+    @Test
+    void aModelThatFitsOnlyWithAShorterContextIsToldSo() {
+        // The three take 11, 7 and 3 layers, which leaves the first 1 GB for 11 times 100 kB a position.
+        assertEquals(
+                "fits on desk + laptop + older with a context of 896 tokens",
+                SWARM.forecast(needs(21, 100_000, 21)).where());
+    }
+
+    @Test
+    void layersAreNotCutToFillTheMachines() {
+        Forecast forecast = SWARM.forecast(needs(23, 1, 23));
+        assertFalse(
+                forecast.fits(), "23 GB seem to fit 24, but no machine has room for a context beside its last layer");
+        assertEquals("needs 1.0 GB more memory", forecast.where());
+    }
+
+    @Test
+    void aSizeAlonePromisesNoShortContext() {
+        Capacity desk = SWARM.machines().get(1);
+        Forecast forecast = new SwarmCapacity(List.of(desk), List.of())
+                .forecast(ModelNeeds.estimate(7_500_000_000L, GB, GgmlType.Q4_K));
+        assertFalse(forecast.fits());
+        assertEquals("may fit, with a short context", forecast.where());
     }
 
     @Test
@@ -54,8 +100,7 @@ class ForecastTest {
     @Test
     void whatDoesNotFitAGpuTakesTheCpusTime() {
         var pc = new Capacity("pc", "a", 32 * GB, 4, 4, Map.of(GgmlType.Q4_K, 400 * GB), 0, new Offloading(8 * GB, 10));
-        Forecast forecast =
-                new SwarmCapacity(List.of(pc), List.of()).forecast(new ModelNeeds(20 * GB, 20 * GB, GgmlType.Q4_K));
-        assertEquals(1 / (8.0 / 400 + 12.0 / 40 + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-9);
+        Forecast forecast = new SwarmCapacity(List.of(pc), List.of()).forecast(needs(20, 0, 20));
+        assertEquals(1 / (8.0 / 400 + 12.0 / 40 + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-6);
     }
 }

@@ -213,6 +213,10 @@ public record Model(
         return whole == null ? shardParts() : LayerWeights.ofLayers(whole.header());
     }
 
+    public LayerWeights.Shared shared(List<LayerWeights.Part> parts) {
+        return whole == null ? LayerWeights.Shared.NONE : LayerWeights.Shared.of(whole.header(), parts);
+    }
+
     /** The shards as they are now. */
     public List<LayerWeights.Part> shardParts() {
         Whole file = whole;

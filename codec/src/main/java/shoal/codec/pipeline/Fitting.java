@@ -1,0 +1,143 @@
+package shoal.codec.pipeline;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.LayerWeights;
+
+/**
+ * Places a model with the context that its costs ask for, or else with the longest that the nodes hold. Forecasts, plans, coordinators
+ * and the simulation all place by this.
+ */
+public final class Fitting {
+    /** Shorter contexts are tried in steps of so many positions. */
+    private static final int STEP = 64;
+
+    /** The missing bytes are found to one part in so many. */
+    private static final int PRECISION = 100;
+
+    private final List<Cut> cuts;
+    private final Function<Cut, MixturePlanner.@Nullable Choice> mixtures;
+
+    /** A model in parts, and the question where they go. */
+    public record Cut(List<LayerWeights.Part> parts, PlacementPlanner.Question question) {
+        public List<LayerRange> ranges() {
+            return parts.stream().map(LayerWeights.Part::layers).toList();
+        }
+
+        private Cut at(int positions) {
+            return new Cut(parts, question.withContext(positions));
+        }
+    }
+
+    /**
+     * @param cut with the question that the plan answers
+     * @param mixture null for a dense model
+     */
+    public record Fit(Cut cut, PlacementPlan plan, MixturePlanner.@Nullable Choice mixture) {
+        /** As {@link CutCosts#positions}. */
+        public int context() {
+            return cut.question().cuts().positions();
+        }
+    }
+
+    /**
+     * @param cuts the preferred one first, the finest last
+     * @param mixtures gives null for a dense model, and where a mixture's trunk does not fit
+     */
+    public Fitting(List<Cut> cuts, Function<Cut, MixturePlanner.@Nullable Choice> mixtures) {
+        this.cuts = List.copyOf(cuts);
+        this.mixtures = mixtures;
+    }
+
+    public static Fitting dense(List<Cut> cuts) {
+        return new Fitting(cuts, _ -> null);
+    }
+
+    /** @throws PlacementPlanner.NoPlacementException if the nodes do not hold the least context */
+    public Fit place() {
+        int wanted = cuts.getLast().question().cuts().positions();
+        if (first(wanted) instanceof Fit whole) {
+            return whole;
+        }
+        int low = MemoryAccount.leastContext(wanted);
+        Cut finest = new Cut(cuts.getLast().parts(), cuts.getLast().question().anyRoute());
+        Fit longest;
+        try {
+            longest = place(finest.at(low));
+        } catch (PlacementPlanner.NoPlacementException refusal) {
+            throw new PlacementPlanner.NoPlacementException(
+                    String.valueOf(refusal.getMessage()), missingBytes(finest.at(low)));
+        }
+        for (int high = wanted; high - low > STEP; ) {
+            int middle = low + Math.max(STEP, (high - low) / 2 / STEP * STEP);
+            if (attempt(finest.at(middle)) instanceof Fit longer) {
+                longest = longer;
+                low = middle;
+            } else {
+                high = middle;
+            }
+        }
+        return Objects.requireNonNullElse(first(low), longest);
+    }
+
+    private @Nullable Fit first(int positions) {
+        for (Cut cut : cuts) {
+            if (attempt(cut.at(positions)) instanceof Fit fit) {
+                return fit;
+            }
+        }
+        return null;
+    }
+
+    private Fit place(Cut cut) {
+        return mixtures.apply(cut) instanceof MixturePlanner.Choice choice
+                ? new Fit(
+                        new Cut(cut.parts(), choice.chosen().question()),
+                        choice.chosen().plan(),
+                        choice)
+                : new Fit(cut, PlacementPlanner.place(cut.question()), null);
+    }
+
+    private @Nullable Fit attempt(Cut cut) {
+        try {
+            return place(cut);
+        } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
+            return null;
+        }
+    }
+
+    /** Whole layers leave gaps, so the difference of the sums can be less, or even negative. */
+    private long missingBytes(Cut cut) {
+        PlacementPlanner.Question question = cut.question();
+        long low = 0;
+        long high = question.partBytes().stream().mapToLong(Long::longValue).sum()
+                + question.cuts().contextBytes(0, cut.parts().size() - 1);
+        if (question.candidates().isEmpty() || !fitsWith(cut, high)) {
+            return 0;
+        }
+        while (high - low > Math.max(1, high / PRECISION)) {
+            long middle = low + (high - low) / 2;
+            if (fitsWith(cut, middle)) {
+                high = middle;
+            } else {
+                low = middle;
+            }
+        }
+        return high;
+    }
+
+    private boolean fitsWith(Cut cut, long moreBytes) {
+        PlacementPlanner.Candidate largest = Collections.max(
+                cut.question().candidates(), Comparator.comparingLong(PlacementPlanner.Candidate::memoryBytes));
+        return attempt(new Cut(
+                        cut.parts(),
+                        cut.question()
+                                .at(node -> node == largest ? node.withMemory(node.memoryBytes() + moreBytes) : node)))
+                != null;
+    }
+}

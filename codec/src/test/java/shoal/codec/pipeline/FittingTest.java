@@ -1,0 +1,108 @@
+package shoal.codec.pipeline;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.sim.SeedSource;
+import shoal.codec.sim.Simulation;
+
+/** Llama 2 7B in Q4_K_M, roughly: 32 layers of 128 MB, and 16 kB of KV cache a position in each. */
+class FittingTest {
+    private static final long LAYER_BYTES = 128_000_000;
+    private static final long POSITION_BYTES = 16_384;
+    private static final List<LayerRange> LAYERS = IntStream.range(0, 32)
+            .mapToObj(layer -> new LayerRange(layer, layer))
+            .toList();
+
+    private static NodeId id(int number) {
+        return new NodeId(Hash256.sha256(new byte[] {(byte) number}));
+    }
+
+    private static Fitting.Fit place(long... memories) {
+        var question = new PlacementPlanner.Question(
+                Collections.nCopies(LAYERS.size(), LAYER_BYTES),
+                IntStream.range(0, memories.length)
+                        .mapToObj(node -> new PlacementPlanner.Candidate(id(node), memories[node], Set.of(), null))
+                        .toList(),
+                id(-1),
+                (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS,
+                1,
+                false,
+                CutCosts.even(LAYERS, POSITION_BYTES, MemoryAccount.USUAL_CONTEXT));
+        List<LayerWeights.Part> parts = LAYERS.stream()
+                .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
+                .toList();
+        return Fitting.dense(List.of(new Fitting.Cut(parts, question))).place();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3200000000, 4096", "2600000000, 2048", "2120000000, 256"})
+    void twoMachinesGetTheLongestContextThatTheyHold(long memory, int context) {
+        assertEquals(context, place(memory, memory).context());
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 200, quick = 50)
+    void whatIsPlannedLoadsAndWhatIsMissingSuffices(long seed) {
+        RandomGenerator random = Simulation.of(seed).random("memory", 0);
+        int count = random.nextInt(1, 5);
+        long[] memories = random.longs(count, 2_500_000_000L / count, 7_000_000_000L / count)
+                .sorted()
+                .toArray();
+        Fitting.Fit fit;
+        try {
+            fit = place(memories);
+        } catch (PlacementPlanner.NoPlacementException refusal) {
+            long[] less = memories.clone();
+            less[count - 1] += refusal.missingBytes() * 9 / 10;
+            assertThrows(PlacementPlanner.NoPlacementException.class, () -> place(less));
+            memories[count - 1] += refusal.missingBytes();
+            fit = place(memories);
+        }
+        for (int node = 0; node < count; node++) {
+            NodeId id = id(node);
+            List<MemoryAccount.Stage> stages = fit.plan().runs().stream()
+                    .filter(run -> run.node().equals(id))
+                    .map(run -> run.lastPart() + 1L - run.firstPart())
+                    .map(layers -> new MemoryAccount.Stage(layers * LAYER_BYTES, layers * POSITION_BYTES, 0))
+                    .toList();
+            assertEquals(fit.context(), new MemoryAccount(memories[node], stages).longestContext(fit.context()));
+        }
+        assertTrue(fit.context() >= MemoryAccount.LEAST_CONTEXT);
+    }
+
+    @Test
+    void twoModelsTogetherNeverOfferMoreThanTheMachineHas() {
+        var wide = new MemoryAccount.Stage(1_000_000_000, 500_000, 0);
+        var narrow = new MemoryAccount.Stage(1_000_000_000, 20_000, 0);
+        int usual = MemoryAccount.USUAL_CONTEXT;
+        long memory = 8_000_000_000L;
+        long first = new MemoryAccount(memory, List.of(wide))
+                .beside(narrow.bytes(usual), narrow.sequenceBytes(usual), usual)
+                .shareOf(wide, usual);
+        long second = new MemoryAccount(memory, List.of(narrow))
+                .beside(wide.bytes(usual), wide.sequenceBytes(usual), usual)
+                .shareOf(narrow, usual);
+        assertEquals(6e9, first + second, 10);
+        assertEquals(first / 500_000, second / 20_000, "both hold equally many positions");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3200000, 3200000", "1000000000, 1000000000", "1400000000, 1200000000", "4000000000, 3600000000"})
+    void theProcessTakesItsPartOfAnOfferThatCanHoldIt(long offered, long usable) {
+        assertEquals(usable, MemoryAccount.usableBytes(offered));
+    }
+}
