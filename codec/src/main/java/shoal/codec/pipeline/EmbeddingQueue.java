@@ -35,7 +35,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     /**
      * @param width values of a vector
      * @param inParts whether a long text may be cut into chunks
-     * @param stall how long a request waits for stages
+     * @param stall how long a request waits for stages that make no progress
      */
     public record Settings(int width, boolean inParts, int maxRequests, Duration stall) {}
 
@@ -49,6 +49,9 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         record Ready(Epoch epoch, int stages) implements Input {}
 
         record Lost(String message) implements Input {}
+
+        /** The stages, or the work on the next ones, have made progress. */
+        record Advanced() implements Input {}
 
         record Done(Frame.Embedded result) implements Input {}
 
@@ -119,6 +122,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
             case Input.Failed(Frame.EmbedFailed failure) ->
                 answered(failure.epoch(), failure.batch(), nowNanos)
                         .ifPresent(sent -> fail(sent.request.id, failure.code(), failure.message()));
+            case Input.Advanced() -> changedNanos = nowNanos;
             case Input.Tick() -> expire(nowNanos);
         }
         fill(nowNanos);

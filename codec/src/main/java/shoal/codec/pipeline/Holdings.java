@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -21,9 +22,15 @@ import shoal.codec.base.NodeId;
  */
 final class Holdings {
     /** Layers on a node. */
-    record Holding(NodeId node, LayerRange layers) {}
+    record Holding(NodeId node, LayerRange layers) {
+        boolean overlaps(Holding other) {
+            return node.equals(other.node)
+                    && layers.first() <= other.layers.last()
+                    && other.layers.first() <= layers.last();
+        }
+    }
 
-    private final ModelParts parts;
+    private ModelParts parts;
 
     /** Of each range's nodes, the first one computes it if it is in the cut. */
     private final Map<LayerRange, List<NodeId>> ready = new HashMap<>();
@@ -69,9 +76,28 @@ final class Holdings {
     }
 
     /** The weights, and the memory of one sequence. */
-    long memory(Holding holding) {
-        int[] within = parts.within(holding.layers()).toArray();
-        return within.length == 0 ? 0 : parts.memory(within[0], within[within.length - 1]);
+    long memory(Holding holding, int positions) {
+        return parts.withContext(positions).memory(holding.layers());
+    }
+
+    long weights(Holding holding) {
+        return parts.weights(holding.layers());
+    }
+
+    /** From now on, each holding needs room for so many positions. */
+    void countContext(int positions) {
+        parts = parts.withContext(positions);
+    }
+
+    /** The longest sequence, up to so many positions, that a node with this memory holds in these stages. */
+    int longestContext(Stream<Holding> stages, long memoryBytes, int most) {
+        return parts.withContext(most)
+                .longestContext(stages.map(Holding::layers).toList(), memoryBytes);
+    }
+
+    /** As {@link CutCosts#positions}. */
+    int context() {
+        return parts.cuts().positions();
     }
 
     boolean allows(Holding holding) {
@@ -134,7 +160,7 @@ final class Holdings {
     /** Chooses the spares and reserves that are still missing. They count as being made from now on. */
     List<Holding> nextSpares(List<Member> working) {
         var next = new ArrayList<Holding>();
-        List<Long> sizes = cut.stream().map(parts::weights).toList();
+        List<Long> sizes = cut.stream().map(parts::memory).toList();
         List<PlacementPlanner.Candidate> candidates = working.stream()
                 .filter(node -> !reserves.containsKey(node.id()))
                 .map(this::candidate)

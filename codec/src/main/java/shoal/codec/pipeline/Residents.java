@@ -64,7 +64,9 @@ final class Residents {
             Sequence parent = match == null ? null : match.parent();
             int shared = match == null ? 0 : match.positions() / PagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
-            int needed = PagePool.pagesOf(next.size() + growth) - shared;
+            int needed =
+                    Math.clamp(pool.capacity(), PagePool.pagesOf(next.size()), PagePool.pagesOf(next.size() + growth))
+                            - shared;
             if (isOvercommitted()) {
                 return;
             }
@@ -235,6 +237,12 @@ final class Residents {
 
     /** Evicts and preempts after the stages' capacity has dropped. */
     void shrink() {
+        for (Sequence sequence : List.copyOf(active)) {
+            if (sequence.pages.size() > pool.capacity()) {
+                sequence.putBack = true;
+                settle(sequence);
+            }
+        }
         for (int i = active.size(); i > 1 && !makeRoom(0, 0, null); i--) {
             putBackYoungest();
         }

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.base.TimeLeft;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.wire.ErrorCode;
@@ -44,6 +45,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** This margin is added to each micro-batch's deadline. */
     private static final long LEAST_PATIENCE_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /** Rows may take as long as on a link of 4 Mbit/s. A link that carries nothing is found by its heartbeats. */
+    private static final long SLOWEST_LINK_NANOS_PER_BYTE = 2_000;
 
     /** A stage gives up on an expert within this time, and its error says more than a missed deadline. */
     private static final long EXPERT_PATIENCE_NANOS = Duration.ofSeconds(20).toNanos();
@@ -175,7 +179,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
      * @param maxActive the most sequences that run at a time
      * @param maxQueued the most sequences that wait
      * @param maxKept the most finished sequences that stay in the prefix cache, while there is room
-     * @param stall the time allowed for a failover, and for a first micro-batch
+     * @param stall how long a failover, or a first micro-batch, may make no progress
      */
     public record Settings(int canaryToken, int maxActive, int maxQueued, int maxKept, Duration stall) {}
 
@@ -188,6 +192,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          * other such requests.
          */
         record SubmitTranscribed(Request request) implements Input {}
+
+        /** A request that other stages have accepted. If it is too long for these, it waits for stages with more room. */
+        record TakeOver(Request request, boolean transcribed) implements Input {}
+
+        /** The work on the next pipeline has made progress. */
+        record Advanced() implements Input {}
+
+        /** A stage is still at work on a micro-batch. */
+        record Computing() implements Input {}
 
         /** The prefix cache may hold wrong values, and must be dropped. */
         record DropKept() implements Input {}
@@ -312,6 +325,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private final StageLoad load = new StageLoad();
     private final Map<Long, Sequence> sequences = new HashMap<>();
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
+
+    /** The sequences that are too long for the present stages, and until when each waits for others. */
+    private final Map<Sequence, Long> outgrown = new LinkedHashMap<>();
     /** Effects for the stages. They go first, because the stages are waiting. */
     private final List<Effect> effects = new ArrayList<>();
 
@@ -323,6 +339,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     private boolean reportsCacheHits;
     private @Nullable Epoch epoch;
     private int stages;
+    private StageTraits traits = StageTraits.PLAIN;
     private int nextNumber;
     private String lost = "the swarm has no stages yet";
     private long downUntilNanos = Long.MAX_VALUE;
@@ -367,6 +384,38 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** Returns the number of running and queued generations. */
     public int size() {
         return sequences.size();
+    }
+
+    /** The most positions that a generation has, or will soon have. */
+    public int neededContext() {
+        return sequences.values().stream()
+                .mapToInt(sequence -> sequence.size()
+                        + Math.min(
+                                MemoryAccount.USUAL_CONTEXT / 4, sequence.request.maxTokens() - sequence.generated()))
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns how many generations wait for stages with more room. */
+    public int outgrown() {
+        return outgrown.size();
+    }
+
+    /** What answers wait for though the stages stand, as a sentence without a full stop; empty if they do not. */
+    public String awaited() {
+        if (!outgrown.isEmpty()) {
+            return "the machines hold a context of " + room()
+                    + " tokens now, and a longer answer waits for more memory";
+        }
+        int tokens = residents.active().stream().mapToInt(Sequence::lost).sum();
+        return tokens <= Batching.MOST_CHUNK
+                ? ""
+                : "the machines that took over read " + tokens + " tokens again"
+                        + (cost.isKnown()
+                                ? ", "
+                                        + TimeLeft.text((long)
+                                                (cost.micros(Batching.MOST_CHUNK) / Batching.MOST_CHUNK * tokens / 1e6))
+                                : "");
     }
 
     /** Returns the KV pages in use in each stage, including the prefix cache. */
@@ -430,8 +479,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         news.clear();
         speculation.at(nowNanos);
         switch (input) {
-            case Input.Submit(Request request) -> submit(request, false, nowNanos);
-            case Input.SubmitTranscribed(Request request) -> submit(request, true, nowNanos);
+            case Input.Submit(Request request) -> submit(request, false, false, nowNanos);
+            case Input.SubmitTranscribed(Request request) -> submit(request, true, false, nowNanos);
+            case Input.TakeOver(Request request, boolean transcribed) -> submit(request, transcribed, true, nowNanos);
+            case Input.Advanced() -> advanced(nowNanos);
+            case Input.Computing() -> computing(nowNanos);
             case Input.DropKept() -> residents.dropKept();
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
@@ -488,22 +540,30 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (Sequence sequence : residents.active()) {
             deadline = sequence.asideUntilNanos == 0 ? deadline : Math.min(deadline, sequence.asideUntilNanos);
         }
+        for (long untilNanos : outgrown.values()) {
+            deadline = Math.min(deadline, untilNanos);
+        }
         return Math.min(deadline, speculation.wakeNanos());
     }
 
     // ---------------------------------------------------------------------------------------- generations
 
-    private void submit(Request request, boolean transcribed, long nowNanos) {
+    private void submit(Request request, boolean transcribed, boolean takenOver, long nowNanos) {
 
         if (sequences.isEmpty() && state != State.RUNNING) {
             waitFrom(nowNanos);
         }
         var sequence = new Sequence(request);
         sequence.transcribed = transcribed;
+
         sequences.put(request.session(), sequence);
+        sequence.hadMoreRoom = takenOver || epoch != null;
+        if (!takenOver && epoch != null && refuseIfTooLong(sequence)) {
+            return;
+        }
         residents.queue.add(sequence);
         if (state == State.RUNNING && residents.queue.size() > settings.maxQueued()) {
-            refuseWhatNeverFits();
+            setAsideWhatDoesNotFit(nowNanos);
             residents.admit(); // A request that can run at once needs no place in the queue.
         }
         // While the pipeline is down, the queue also holds the requests that will run first.
@@ -538,6 +598,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private void end(Sequence sequence) {
         sequences.remove(sequence.id());
+        outgrown.remove(sequence);
         residents.end(sequence);
     }
 
@@ -563,7 +624,21 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** Starts the failover timeout. However many pipelines are tried, clients get an error after twice that time. */
+    private void advanced(long nowNanos) {
+        outgrown.replaceAll((_, _) -> nowNanos + settings.stall().toNanos());
+        if (state != State.RUNNING) {
+            computing(nowNanos);
+        }
+    }
+
+    private void computing(long nowNanos) {
+        waitFrom(nowNanos);
+        for (MicroBatch batch : underWay.values()) {
+            batch.deadlineNanos = Math.max(batch.deadlineNanos, nowNanos + batch.patienceNanos);
+        }
+    }
+
+    /** Starts the failover timeout. However many pipelines are tried, clients get an error after twice that time without progress. */
     private void waitFrom(long nowNanos) {
         downUntilNanos = nowNanos + settings.stall().toNanos();
         patienceUntilNanos = downUntilNanos + settings.stall().toNanos();
@@ -579,8 +654,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void ready(Input.Ready ready, long nowNanos) {
-        Epoch before = epoch;
-        if (before != null && ready.epoch().compareTo(before) <= 0) {
+        if (epoch != null && ready.epoch().compareTo(epoch) <= 0) {
             return;
         }
         interrupt();
@@ -595,7 +669,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         batching.setStages(stages, ready.traits());
         load.reset(stages, fresh);
         cost.forgetLinks();
+        traits = ready.traits();
+
         residents.pool.setCapacity(ready.pages(), ready.traits().rooms());
+
+        for (Sequence sequence : List.copyOf(outgrown.keySet())) {
+            if (sequence.size() <= room()) {
+                outgrown.remove(sequence);
+                residents.queue.add(sequence);
+            }
+        }
         takeOver(fresh, ready.copies());
         residents.shrink();
         state = ready.tried() ? State.RUNNING : State.TRYING;
@@ -640,6 +723,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         for (Sequence sequence : residents.active()) {
             sequence.asideUntilNanos = nowNanos >= sequence.asideUntilNanos ? 0 : sequence.asideUntilNanos;
         }
+        new LinkedHashMap<>(outgrown).forEach((sequence, untilNanos) -> {
+            if (nowNanos >= untilNanos) {
+                giveUp(sequence);
+            }
+        });
         Epoch now = epoch;
         if (state != State.RUNNING && nowNanos >= waitUntilNanos()) {
             String message = lost
@@ -836,7 +924,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         sequence.samplingState = sampled.state();
         news.add(new Effect.Emit(
                 sequence.id(), sampled.token(), sampled.logProbability(), sampled.top(), sampled.state()));
-        if (sequence.generated() == sequence.request.maxTokens()) {
+        // A context that memory limits can grow again with other stages. One that is shorter than the pages cannot.
+        boolean isAtEnd =
+                sequence.size() >= traits.contextLength() && traits.contextLength() <= room() - PagePool.PAGE_POSITIONS;
+        if (sequence.generated() == sequence.request.maxTokens() || isAtEnd) {
             finish(sequence, Frame.StopReason.LENGTH);
         }
     }
@@ -907,7 +998,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (now == null) {
             return;
         }
-        refuseWhatNeverFits();
+        setAsideWhatDoesNotFit(nowNanos);
         residents.admit();
         tellReleased(); // Preempted sequences must be released before they are sent again.
         int limit = batching.limit();
@@ -941,19 +1032,43 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private void refuseWhatNeverFits() {
+    private long room() {
+        return (long) residents.pool.capacity() * PagePool.PAGE_POSITIONS;
+    }
+
+    /** One that was accepted for stages with more room runs as far as these hold it, since most answers end before their limit. */
+    private void setAsideWhatDoesNotFit(long nowNanos) {
         for (Sequence next = residents.queue.peek(); next != null; next = residents.queue.peek()) {
-            Request request = next.request;
-            long positions = (long) request.promptSize() + request.maxTokens();
-            long room = (long) residents.pool.capacity() * PagePool.PAGE_POSITIONS;
-            if (positions <= room) {
+            if (next.hadMoreRoom && next.size() > room()) {
+                residents.queue.remove(next);
+                outgrown.put(next, nowNanos + settings.stall().toNanos());
+            } else if (next.hadMoreRoom || !refuseIfTooLong(next)) {
                 return;
             }
+        }
+    }
+
+    private boolean refuseIfTooLong(Sequence sequence) {
+        long positions = (long) sequence.request.promptSize() + sequence.request.maxTokens();
+        if (positions > room()) {
             fail(
-                    next,
+                    sequence,
                     ErrorCode.CONTEXT,
-                    "the request may take " + positions + " positions, the stages have room for " + room
+                    "the request may take " + positions + " positions, the stages have room for " + room()
                             + ". Ask for fewer tokens, or give the nodes more compute.memoryBytes");
+        }
+        return sequence.over;
+    }
+
+    private void giveUp(Sequence sequence) {
+        if (sequence.generated() > 0 && sequence.size() == room() + 1) {
+            finish(sequence, Frame.StopReason.LENGTH); // It has filled the context, as any answer may.
+        } else {
+            fail(
+                    sequence,
+                    ErrorCode.CONTEXT,
+                    "the machines that are left hold a context of " + room() + " tokens, and this conversation has "
+                            + sequence.size() + ". Add a machine, or begin a shorter conversation");
         }
     }
 
@@ -987,13 +1102,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private long patienceNanos(List<Slice> slices) {
         long stall = settings.stall().toNanos();
-        if (!cost.isKnown() || state == State.TRYING) {
-            return stall;
-        }
         int tokens = slices.stream().mapToInt(Slice::tokenCount).sum();
+        long onLinks = SLOWEST_LINK_NANOS_PER_BYTE * tokens * traits.rowBytes() * (stages - 1);
+        if (!cost.isKnown() || state == State.TRYING) {
+            return stall + onLinks;
+        }
         double nanos = PATIENCE * 1000 * (cost.micros(tokens) * (stages + underWay.size()) + cost.betweenMicros());
         double forDepth = Math.min(stall, nanos * MicroBatch.depth(slices) / DEPTH_OF_DOUBLING);
-        return LEAST_PATIENCE_NANOS + (long) (nanos + forDepth) + (pages.getAsBoolean() ? EXPERT_PATIENCE_NANOS : 0);
+        return LEAST_PATIENCE_NANOS
+                + onLinks
+                + (long) (nanos + forDepth)
+                + (pages.getAsBoolean() ? EXPERT_PATIENCE_NANOS : 0);
     }
 
     /** @param somePages whether a stage pages experts, so that a step may wait for their holders */

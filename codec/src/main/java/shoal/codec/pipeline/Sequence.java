@@ -75,6 +75,9 @@ final class Sequence {
 
     /** As {@link Scheduler.Input.SubmitTranscribed}. */
     boolean transcribed;
+    /** Whether it was accepted for stages that may have had more room than the present ones. */
+    boolean hadMoreRoom;
+
     /** Whether it has ended. Its pages are freed once nothing is in flight. */
     boolean over;
     /** Whether it is being preempted, because other sequences need its pages. */
@@ -301,5 +304,10 @@ final class Sequence {
         refillDispatched = 0;
         copied.clear();
         told = false;
+    }
+
+    /** The positions that were computed once, and must be computed again before the next token. */
+    int lost() {
+        return !isRefilled() ? computed - refilled : generated() > 0 ? size() - 1 - computed : 0;
     }
 }

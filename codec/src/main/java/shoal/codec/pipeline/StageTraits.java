@@ -13,14 +13,26 @@ import shoal.codec.wire.BatchHead;
  * @param draftBlock whether the last stage can guess tokens ahead
  * @param runsAhead whether all stages know {@link Slice#HIDDEN} and {@link Slice#unverified}
  * @param hasStrangers whether one of them must not see token ids
+ * @param rowBytes what a token takes at the widest cut
+ * @param contextLength the longest sequence that each of them takes
  */
 public record StageTraits(
-        List<Room> rooms, int mostTokens, boolean draftBlock, boolean runsAhead, boolean hasStrangers) {
+        List<Room> rooms,
+        int mostTokens,
+        boolean draftBlock,
+        boolean runsAhead,
+        boolean hasStrangers,
+        int rowBytes,
+        int contextLength) {
     public static final StageTraits PLAIN = new StageTraits(List.of(), BatchHead.MAX_TOKENS, false);
 
     public StageTraits {
         rooms = rooms.stream().anyMatch(room -> room.snapshotPages() > 0) ? List.copyOf(rooms) : List.of();
         requireRange("tokens of a frame", mostTokens, Sequence.MOST_CATCH_UP, BatchHead.MAX_TOKENS);
+    }
+
+    public StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock, boolean runsAhead, boolean hasStrangers) {
+        this(rooms, mostTokens, draftBlock, runsAhead, hasStrangers, 0, Integer.MAX_VALUE);
     }
 
     public StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) {

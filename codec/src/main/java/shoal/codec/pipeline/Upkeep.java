@@ -42,6 +42,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** A higher epoch from a node is not believed. */
     private static final int MAX_HEARD_EPOCH = 1 << 30;
 
+    private static final String NO_ROOM_FOR_BOTH = "no node has room for its old and its new layers at once";
+
     private static final long NEVER = Long.MAX_VALUE;
     private static final Duration DISCOVERY = Duration.ofMillis(300);
     private static final Duration DRAINING = Duration.ofMillis(100);
@@ -52,13 +54,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** A plan for many unlike nodes takes long, so the pause after a search is at least this multiple of it. */
     private static final long PAUSE_TO_SEARCH = 50;
 
-    /** New requests wait this long for a failover. Later ones are refused with the reason. */
+    /** New requests wait for a failover until it has made no progress for so long. Later ones are refused with the reason. */
     private static final Duration TAKE_OVER = Duration.ofSeconds(30);
 
-    /** The time allowed for a canary, whose stages may be cold. */
+    /** The time allowed for a canary, counted from the last word of a stage that it is at work. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private static final Duration PATIENCE_WITH_CHOICE = Duration.ofSeconds(5);
+
+    /** Loads that tell nothing are looked at so often. */
+    private static final Duration LOOK_AT_LOADS = Duration.ofSeconds(5);
 
     /**
      * @param nodes how many nodes to wait for before the first placement
@@ -90,6 +95,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         Set<NodeId> leaving = Set.of();
         Duration patience = PATIENCE;
 
+        /** The positions that its stages need room for. */
+        int context;
+
         @Nullable String failure;
 
         /** The layers whose load is that failure, if their node had no room for them. */
@@ -116,6 +124,8 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private enum Purpose {
         STAGE,
         SPARE,
+        /** A load that its node was told to give up. An older node finishes it all the same. */
+        ABANDONED,
         UNLOAD
     }
 
@@ -126,6 +136,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private final Roster roster = new Roster();
     private final Demand demand = new Demand();
     private final Map<Long, Transfer> transfers = new LinkedHashMap<>();
+    private final StageLoads loads = new StageLoads();
     private final List<UpkeepEffect> effects = new ArrayList<>();
     private @Nullable Holdings holdings;
     private @Nullable Job job;
@@ -157,6 +168,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     /** Whether the stages are to be set up anew once no answer runs, and so offer the room that they have now. */
     private boolean rejoinDue;
 
+    private int interruptedContext;
     private int needed;
     private int failures;
     private long tickets;
@@ -164,6 +176,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     private long retryNanos = NEVER;
     private long lookNanos = NEVER;
     private long settledNanos;
+    private long advancedNanos = Long.MIN_VALUE;
     private long interruptedUntilNanos = NEVER;
     private String waitingFor = "the bootstrap";
     private String toldWaiting = "";
@@ -205,7 +218,26 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Explains in a sentence why no route is ready. */
     public String whyNotReady() {
+        if (!awaited().isEmpty()) {
+            return awaited() + ".";
+        }
         return trouble == null ? "it waits for " + waitingFor + "." : trouble;
+    }
+
+    /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
+    public String awaited() {
+        return job == null || job.phase != Phase.LOADING || troubleUnable != null && !isAdvancing()
+                ? ""
+                : loads.describe(job.awaited);
+    }
+
+    /** When the work on the next route last made progress: bytes came, layers were opened, or a stage computed. */
+    public long advancedNanos() {
+        return advancedNanos;
+    }
+
+    private boolean isAdvancing() {
+        return advancedNanos > nowNanos - 2 * LOOK_AT_LOADS.toNanos();
     }
 
     /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
@@ -253,6 +285,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             case UpkeepInput.Rest() -> rest();
             case UpkeepInput.Asked() -> unsettle();
+            case UpkeepInput.Outgrown() -> {
+                improvementDue = true;
+                tend();
+            }
             case UpkeepInput.Room room -> room(room);
             case UpkeepInput.Came(Member node) -> {
                 unsettle();
@@ -279,6 +315,12 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             }
             case UpkeepInput.Planned plan -> planned(plan);
             case UpkeepInput.NotPlanned refusal -> notPlanned(refusal);
+            case UpkeepInput.Fetching(NodeId node, var progress) -> {
+                if (job != null && loads.heard(node, progress, job.awaited, now)) {
+                    advanced();
+                }
+            }
+            case UpkeepInput.Computing(Epoch epoch) -> computing(epoch);
             case UpkeepInput.Usable(long ticket) -> usable(ticket);
             case UpkeepInput.Loaded(long ticket) -> {
                 unsettle();
@@ -338,7 +380,30 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         improvementDue = true;
         draining &= !roster.leaving().isEmpty();
         changed();
+        if (interrupted != null && interrupted.runsOn(node.id()) && isFetchingAround(interrupted)) {
+            note(false, "node " + node.id().toShortHex() + " is back before others have its layers");
+            Way before = interrupted;
+            abandonJob("a node has come back");
+            job = new Job(false);
+            place(job, before.cut(), before.nodes(), interruptedContext);
+        }
         tend();
+    }
+
+    /** Whether a replacement is still being loaded for a route that could go on with what its nodes have on their disks. */
+    private boolean isFetchingAround(Way broken) {
+        return job != null
+                && job.phase == Phase.LOADING
+                && !(job.cut.equals(broken.cut()) && job.nodes.equals(broken.nodes()))
+                && roster.working().stream().map(Member::id).toList().containsAll(broken.nodes());
+    }
+
+    private void abandonJob(String why) {
+        if (job != null && job.tried != null && job.withAnswers) {
+            effects.add(new UpkeepEffect.Suspend(job.tried, why));
+        }
+        job = null;
+        untidy = true;
     }
 
     private void went(NodeId node, String why) {
@@ -372,6 +437,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
                 transferred(ticket, new UpkeepInput.NotLoaded(ticket, lost, ErrorCode.LOST));
             }
         });
+        if (job != null && job.phase == Phase.LOADING && !job.moves && job.nodes.contains(node)) {
+            abandonJob(lost); // The others' loads may take an hour, for a route that cannot be.
+        }
         tend();
     }
 
@@ -387,6 +455,22 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
         unsettle();
         tend();
+    }
+
+    private void advanced() {
+        advancedNanos = nowNanos;
+        if (interrupted != null) {
+            interruptedUntilNanos = after(TAKE_OVER);
+        }
+    }
+
+    private void computing(Epoch epoch) {
+        if (job != null && job.tried != null && job.tried.epoch().equals(epoch)) {
+            advanced();
+            if (job.phase == Phase.TRYING && job.deadlineNanos != NEVER) {
+                job.deadlineNanos = after(job.patience);
+            }
+        }
     }
 
     private void changed() {
@@ -411,6 +495,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         serving = null;
         draining = false;
         interrupted = broken;
+        interruptedContext = holdings().context();
         interruptedUntilNanos = after(TAKE_OVER);
         retryNanos = NEVER;
         waitingFor = "others to take over; " + message;
@@ -480,7 +565,13 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
         if (job != null && nowNanos >= job.deadlineNanos) {
             job.deadlineNanos = NEVER;
-            if (job.tried != null) {
+            if (job.phase == Phase.LOADING) {
+                job.deadlineNanos = after(LOOK_AT_LOADS);
+                // After a failure, a node that has not told of any byte is likely to fail again.
+                if (troubleUnable == null && loads.mayBeOpening(job.awaited, nowNanos)) {
+                    advanced();
+                }
+            } else if (job.tried != null) {
                 notPassed(job.tried.epoch(), "the canary token did not pass in time through " + job.tried);
             }
         }
@@ -653,17 +744,23 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         } else if (planning.moves) {
             job = null;
             if (planning.leaving.equals(roster.leaving())) {
-                move(plan.cut(), plan.nodes(), "hands over");
+                move(plan.cut(), plan.nodes(), plan.context(), "hands over");
             }
         } else {
-            planning.cut = plan.cut();
-            planning.nodes = plan.nodes();
-            holdings().cutAs(plan.cut());
-            holdings().computedBy(plan.nodes());
-            waitingFor = "nodes to load their shards";
-            clear(planning);
+            place(planning, plan.cut(), plan.nodes(), plan.context());
         }
         tend();
+    }
+
+    /** Loads a new route while none serves. */
+    private void place(Job placing, List<LayerRange> cut, List<NodeId> nodes, int context) {
+        placing.cut = cut;
+        placing.nodes = nodes;
+        countContext(placing, context);
+        holdings().cutAs(cut);
+        holdings().computedBy(nodes);
+        waitingFor = "nodes to load their shards";
+        clear(placing);
     }
 
     private boolean isPossible(UpkeepInput.Planned plan) {
@@ -679,7 +776,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         List<Holding> better = holdingsOf(plan.cut(), plan.nodes());
         if (current && !better.isEmpty() && !better.equals(refused) && isPossible(plan)) {
             refused = better;
-            move(plan.cut(), plan.nodes(), "that is faster");
+            move(
+                    plan.cut(),
+                    plan.nodes(),
+                    plan.context(),
+                    isShort(plan.context()) ? "that gives a longer context" : "that is faster");
         }
     }
 
@@ -716,14 +817,66 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         }
     }
 
-    /** Loads what is missing while the current route serves, then switches. */
     private void move(List<LayerRange> cut, List<NodeId> nodes, String why) {
+        move(cut, nodes, 0, why);
+    }
+
+    /** Loads what is missing while the current route serves, then switches. @param context as planned; 0 to leave it as it is */
+    private void move(List<LayerRange> cut, List<NodeId> nodes, int context, String why) {
         note(false, "layers move: " + why);
         draining = false;
         job = new Job(true);
         job.cut = cut;
         job.nodes = nodes;
-        clear(job);
+        countContext(job, context);
+        if (serving != null && isCramped(job, serving)) {
+            if (!isShort(job.context) && roster.leaving().stream().noneMatch(serving::runsOn)) {
+                fail(job, NO_ROOM_FOR_BOTH + ".", false);
+                return;
+            }
+            job = null;
+            interrupt(serving, NO_ROOM_FOR_BOTH + ", so answers wait for the hand-over");
+            roster.leaving().forEach(holdings()::without);
+            job = new Job(false);
+            place(job, cut, nodes, context);
+        } else {
+            clear(job);
+        }
+    }
+
+    private void countContext(Job running, int planned) {
+        running.context = planned == 0 ? holdings().context() : planned;
+        if (!running.moves) {
+            holdings().countContext(running.context);
+        }
+    }
+
+    /** Whether a node that serves holds fewer positions than these. */
+    private boolean isShort(int positions) {
+        List<Holding> stages = serving == null ? List.of() : holdingsOf(serving.cut(), serving.nodes());
+        // A node that pages experts seems to hold none.
+        return stages.stream()
+                .mapToInt(stage -> contextOf(stage.node(), stages, positions))
+                .anyMatch(held -> held > 0 && held < positions);
+    }
+
+    /** Whether a node would offer its new stages a shorter context, because it still computes its old ones. */
+    private boolean isCramped(Job moving, Way old) {
+        List<Holding> next = holdingsOf(moving.cut, moving.nodes);
+        // Layers that both routes have on a node lie in the same memory.
+        List<Holding> both = Stream.concat(
+                        next.stream(),
+                        holdingsOf(old.cut(), old.nodes()).stream()
+                                .filter(stage -> next.stream().noneMatch(stage::overlaps)))
+                .toList();
+        return moving.nodes.stream()
+                .anyMatch(node -> contextOf(node, both, moving.context) < contextOf(node, next, moving.context));
+    }
+
+    private int contextOf(NodeId node, List<Holding> stages, int most) {
+        return holdings()
+                .longestContext(
+                        stages.stream().filter(stage -> stage.node().equals(node)), roster.memoryBytes(node), most);
     }
 
     /** A node that lacks the memory for its new layers first drops all that it does not compute. */
@@ -733,13 +886,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (serving != null) {
             stay.addAll(holdingsOf(serving.cut(), serving.nodes()));
         }
+        if (!running.moves) {
+            abandonLoads(running, stay);
+        }
         for (NodeId node : new LinkedHashSet<>(running.nodes)) {
             List<Holding> loaded = roster.holdings(node);
             long bytes = Stream.concat(
                             loaded.stream(),
                             stay.stream().filter(holding -> holding.node().equals(node)))
                     .distinct()
-                    .mapToLong(holdings()::memory)
+                    .mapToLong(holding -> holdings().memory(holding, running.context))
                     .sum();
             if (bytes > roster.memoryBytes(node)) {
                 loaded.stream()
@@ -750,10 +906,29 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         proceed(running);
     }
 
+    /** Loads for other routes would take the link and the memory that this one needs. What they have fetched stays on the disks. */
+    private void abandonLoads(Job running, Set<Holding> needed) {
+        new LinkedHashMap<>(transfers).forEach((ticket, transfer) -> {
+            Holding holding = transfer.holding();
+            boolean computes = running.nodes.contains(holding.node());
+            boolean isInTheWay = transfer.purpose() == Purpose.STAGE
+                    || transfer.purpose() == Purpose.SPARE && (computes || !running.cut.contains(holding.layers()));
+            if (isInTheWay && !needed.contains(holding)) {
+                transfers.put(ticket, new Transfer(holding, Purpose.ABANDONED));
+                holdings().made(holding, true);
+                long unloading = unload(holding);
+                if (computes) {
+                    running.awaited.add(unloading);
+                }
+            }
+        });
+    }
+
     /** Enters the next phase once every load or unload of this phase is answered. */
     private void proceed(Job running) {
         if (running.awaited.isEmpty() && running.phase == Phase.CLEARING && roster.hasAll(running.nodes)) {
             running.phase = Phase.LOADING;
+            running.deadlineNanos = after(LOOK_AT_LOADS);
             loadStages(running);
         }
         if (!running.awaited.isEmpty()) {
@@ -784,6 +959,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     private long load(Holding holding, int shard, @Nullable List<NodeId> neighbours, Purpose purpose) {
         transfers.put(++tickets, new Transfer(holding, purpose));
+        if (purpose == Purpose.STAGE) {
+            loads.begun(tickets, holding, shard, holdings().weights(holding), nowNanos);
+        }
         effects.add(new UpkeepEffect.Load(tickets, holding.node(), shard, holding.layers(), neighbours));
         return tickets;
     }
@@ -809,6 +987,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** @param failure null if the load or unload succeeded */
     private void transferred(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
+        loads.ended(ticket);
         Transfer transfer = transfers.remove(ticket);
         if (transfer == null) {
             return;
@@ -840,6 +1019,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     private void tryAll(Job running, List<List<NodeId>> ways) {
         running.phase = Phase.TRYING;
+        running.deadlineNanos = NEVER;
         running.untried.addAll(ways);
         running.patience = ways.size() > 1 ? PATIENCE_WITH_CHOICE : PATIENCE;
         if (running.tried == null) {
@@ -847,7 +1027,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         } else if (running.passed) {
             use(running.tried, running);
         } else {
-            running.deadlineNanos = after(PATIENCE_WITH_CHOICE);
+            running.deadlineNanos = after(running.patience);
         }
     }
 
@@ -907,10 +1087,10 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
             return;
         }
         running.tried = null;
-        running.deadlineNanos = NEVER;
         if (running.phase != Phase.TRYING) {
             return;
         }
+        running.deadlineNanos = NEVER;
         if (running.outdated) {
             fail(running, why, false);
         } else {
@@ -926,9 +1106,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (serving != null
                 && failed.tooLarge != null
                 && roster.leaving().stream().anyMatch(serving::runsOn)) {
-            interrupt(
-                    serving,
-                    "no node has room for its old and its new layers at once, so answers wait for the hand-over");
+            interrupt(serving, NO_ROOM_FOR_BOTH + ", so answers wait for the hand-over");
             roster.leaving().forEach(holdings()::without);
         } else if (serving != null) {
             note(true, "layers stay where they are: " + why);
@@ -968,6 +1146,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         serving = way;
         interrupted = null;
         trouble = null;
+        troubleUnable = null;
         failures = 0;
         suspect = null;
         needed = 1; // From now on, the remaining nodes must suffice.
@@ -975,6 +1154,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         untidy = false;
         unsettle();
         tellWaiting("");
+        if (running.context > 0) {
+            holdings().countContext(running.context);
+        }
         holdings().cutAs(way.cut());
         holdingsOf(way.cut(), way.nodes()).forEach(holdings()::add);
         holdings().computedBy(way.nodes());

@@ -4,6 +4,7 @@ import java.util.List;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.UncodedFailures;
 
@@ -47,8 +48,22 @@ public sealed interface UpkeepInput {
     /** A node knows of this epoch, perhaps from another coordinator. */
     record HeardOf(Epoch epoch) implements UpkeepInput {}
 
-    /** @param cut empty if an improvement was asked for and there is none */
-    record Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos) implements UpkeepInput {}
+    /**
+     * @param cut empty if an improvement was asked for and there is none
+     * @param context the positions that the plan leaves room for; 0 if it does not count them
+     */
+    record Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos, int context)
+            implements UpkeepInput {
+        public Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos) {
+            this(ticket, cut, nodes, searchNanos, 0);
+        }
+    }
+
+    /** A node has told how far it is with fetching layers. */
+    record Fetching(NodeId node, Command.ShardProgress progress) implements UpkeepInput {}
+
+    /** A stage of this epoch is still at work. */
+    record Computing(Epoch epoch) implements UpkeepInput {}
 
     /** @param impossible whether the nodes cannot hold the model; otherwise the planning itself failed */
     record NotPlanned(long ticket, String why, boolean impossible) implements UpkeepInput {}
@@ -71,6 +86,9 @@ public sealed interface UpkeepInput {
     record Passed(Epoch epoch) implements UpkeepInput {}
 
     record NotPassed(Epoch epoch, String why) implements UpkeepInput {}
+
+    /** An answer is too long for the route that serves, and waits for a placement with more room. */
+    record Outgrown() implements UpkeepInput {}
 
     /** A request has come. */
     record Asked() implements UpkeepInput {}

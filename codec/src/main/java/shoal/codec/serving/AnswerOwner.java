@@ -36,7 +36,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
     /** The others are asked at this interval while a successor is wanted. */
     private static final long SEARCH_NANOS = Duration.ofMillis(100).toNanos();
 
-    /** An answer waits for a successor as long as a coordinator lets it wait for a node. */
+    /** An answer waits so long for a successor that makes no progress, as a coordinator lets it wait for a node. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     /** Where no other coordinator is known, only a connection that broke can be made again. */
@@ -267,11 +267,16 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
         }
         if (from.equals(current)) {
             duty = told;
+            if (told != null && told.takesRequests()) {
+                lostSinceNanos = NEVER; // It may read a long prompt for minutes before the next token.
+            }
             if (told == Duty.SERVING) {
                 askAtNanos = nowNanos + QUIET_NANOS;
             }
         } else if (told != null && wouldMoveTo(told) && attempt < MAX_ATTEMPTS) {
             start(from);
+        } else if (told == Duty.TAKING_OVER && lostSinceNanos != NEVER) {
+            lostSinceNanos = nowNanos;
         } else if (told == Duty.NOT_READY) {
             successorSays = reply.reason();
         }

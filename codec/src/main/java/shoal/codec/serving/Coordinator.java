@@ -41,7 +41,7 @@ import shoal.codec.wire.Provenance;
  * <p>A standby has no engine. It copies the leader's {@link Journal}, which tells it where the layers are.
  */
 public final class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect> {
-    /** A new leader counts as {@link Duty#TAKING_OVER} for so long, unless a pipeline stands before. */
+    /** A leader without a pipeline counts as {@link Duty#TAKING_OVER} for so long after it began, or its nodes last made progress. */
     private static final long TAKE_OVER_NANOS = Duration.ofSeconds(20).toNanos();
 
     /** So long after its last request, a leader watches the nodes that compute no more closely than the others. */
@@ -98,6 +98,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private boolean knowsRivals;
     private String waitingReason = "";
     private long takesOverUntilNanos = Long.MIN_VALUE;
+    private long advancedNanos = Long.MIN_VALUE;
+    private int outgrown;
     private long busyNanos;
     private long nowNanos;
 
@@ -144,6 +146,16 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                             : "coordinator " + leader.toShortHex() + ".");
         }
         return "the swarm is not ready: " + upkeep.whyNotReady();
+    }
+
+    /** What requests wait for, and for how long, as a sentence without a full stop; empty if nothing is on its way. */
+    public String awaited() {
+        return ready() == null || engine == null ? upkeep.awaited() : engine.awaited();
+    }
+
+    /** The positions that a placement should hold for the answers that run or wait. */
+    public int neededContext() {
+        return engine == null ? 0 : engine.neededContext();
     }
 
     /** Why no request can go on until a node joins; empty if that is not so. */
@@ -206,6 +218,11 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         switch (input) {
             case EngineInput.Tick() -> tick();
             case EngineInput.Addressed addressed -> {
+                if (addressed instanceof EngineInput.Heard(NodeId sender, Frame.Computing word)
+                        && pipelines.get(word.epoch()) instanceof Pipeline pipeline
+                        && pipeline.runsOn(sender)) {
+                    placement.feed(new UpkeepInput.Computing(word.epoch()));
+                }
                 if (engine != null && addressed.engine() == engine.number()) {
                     tellEngine(addressed);
                 } else if (trial != null && addressed.engine() == trial.number()) {
@@ -233,6 +250,18 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case CoordinatorInput.Placement(UpkeepInput news) -> place(news);
             case CoordinatorInput.Election(Succession.Input news) -> elect(news);
             case CoordinatorInput.JournalFrame frame -> follow(frame);
+        }
+        int before = outgrown;
+        outgrown = engine == null ? 0 : engine.outgrown();
+        if (outgrown > before) {
+            placement.feed(new UpkeepInput.Outgrown());
+        }
+        if (upkeep.advancedNanos() != advancedNanos) {
+            advancedNanos = upkeep.advancedNanos();
+            tellEngine(new EngineInput.Advanced());
+            if (ready() == null) {
+                takesOverUntilNanos = now + TAKE_OVER_NANOS;
+            }
         }
         boolean rested = now - busyNanos >= REST_NANOS;
         if (requestCount() > 0 || ready() == null) {

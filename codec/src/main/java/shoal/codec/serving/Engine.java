@@ -1,5 +1,6 @@
 package shoal.codec.serving;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -54,6 +55,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** How often other machines may take over during one answer. */
     private static final int MAX_RECOVERIES = 100;
 
+    /** How long stages may take to accept their tasks, counted from the last word of one that its node is at work. */
+    private static final Duration JOINING = Duration.ofSeconds(30);
+
     private final long number;
     private final EngineSettings settings;
     private final Surroundings world;
@@ -79,6 +83,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private boolean pagesExperts;
     private boolean closed;
     private long failovers;
+    private long joinsUntilNanos = Long.MAX_VALUE;
     private long nowNanos;
 
     /**
@@ -147,6 +152,21 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return stages.contextLength();
     }
 
+    /** As {@link Scheduler#neededContext}. */
+    int neededContext() {
+        return scheduler.neededContext();
+    }
+
+    /** As {@link Scheduler#outgrown}. */
+    int outgrown() {
+        return scheduler.outgrown();
+    }
+
+    /** As {@link Scheduler#awaited}. */
+    String awaited() {
+        return scheduler.awaited();
+    }
+
     /** How many requests run or wait. */
     public int size() {
         return requests.size();
@@ -186,6 +206,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             case EngineInput.Move(Pipeline to, boolean isTried) -> move(to, isTried);
             case EngineInput.Joined joined -> joined(joined);
             case EngineInput.Suspend(String why) -> suspend(why);
+            case EngineInput.Advanced() -> advanced();
             case EngineInput.Unreachable(long _, Epoch epoch, String why) -> trouble(epoch, why);
             case EngineInput.Disconnected(NodeId peer, String why) -> {
                 if (stages.runOn(peer)) {
@@ -231,7 +252,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
         return Math.min(
                 Math.min(scheduling.deadlineNanos(), embedding == null ? Long.MAX_VALUE : embedding.deadlineNanos()),
-                Math.min(prefixes.deadlineNanos(), replication.deadlineNanos()));
+                Math.min(joinsUntilNanos, Math.min(prefixes.deadlineNanos(), replication.deadlineNanos())));
     }
 
     private void tick() {
@@ -241,6 +262,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             embedding.tickIfDue(new EmbeddingQueue.Input.Tick());
         }
         replication.tick();
+        if (nowNanos >= joinsUntilNanos) {
+            trouble(stages.pipeline().epoch(), "a stage has not taken its task within " + JOINING.toSeconds() + " s");
+        }
     }
 
     // ------------------------------------------------------------------------------------- a request's life
@@ -358,10 +382,15 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private void enqueue(Scheduler.Request sequence) {
         RequestState row = Objects.requireNonNull(bySession.get(sequence.session()));
         row.status = Status.QUEUED;
-        scheduling.feed(
-                row.has(RequestFeature.KV_REPLICAS)
-                        ? new Scheduler.Input.Submit(sequence)
-                        : new Scheduler.Input.SubmitTranscribed(sequence));
+        boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
+        if (row.recoveries > 0) {
+            scheduling.feed(new Scheduler.Input.TakeOver(sequence, transcribed));
+        } else {
+            scheduling.feed(
+                    transcribed
+                            ? new Scheduler.Input.SubmitTranscribed(sequence)
+                            : new Scheduler.Input.Submit(sequence));
+        }
     }
 
     private void accept(RequestState row) {
@@ -505,15 +534,25 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         tried = isTried;
         pace = new Pace();
         pagesExperts = false; // Stages report anew when they join.
+        joinsUntilNanos = nowNanos + JOINING.toNanos();
         stages.move(to);
     }
 
     private void suspend(String why) {
+        joinsUntilNanos = Long.MAX_VALUE;
         failovers += stands ? 1 : 0;
         stands = false;
         bySession.values().forEach(row -> tell(row.id(), new RequestEvent.Interrupted(why)));
         tellEmbedding(new EmbeddingQueue.Input.Lost(why));
         scheduling.feed(new Scheduler.Input.Lost(why));
+    }
+
+    private void advanced() {
+        scheduling.feed(new Scheduler.Input.Advanced());
+        if (!stands) {
+            tellEmbedding(new EmbeddingQueue.Input.Advanced());
+            replication.keepAll();
+        }
     }
 
     private void trouble(Epoch epoch, String why) {
@@ -536,6 +575,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             trouble(joined.epoch(), "another coordinator works for this model, under term " + outrankedBy);
             return;
         }
+        joinsUntilNanos = Long.MAX_VALUE;
         String before = stages.order();
         Scheduler.Input.Ready ready = stages.joined(joined.stages(), tried);
         if (!before.isEmpty() && !before.equals(stages.order())) {
@@ -602,6 +642,15 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                     pagesExperts = true;
                     effects.add(new EngineEffect.Experts(report));
                     report.resumed().forEach(session -> scheduling.feed(new Scheduler.Input.Resume(session)));
+                }
+            }
+            case Frame.Computing word -> {
+                if (stages.isAt(word.epoch())) {
+                    if (joinsUntilNanos != Long.MAX_VALUE) {
+                        joinsUntilNanos = nowNanos + JOINING.toNanos();
+                    }
+                    scheduling.feed(new Scheduler.Input.Computing());
+                    tellEmbedding(new EmbeddingQueue.Input.Advanced());
                 }
             }
             case Frame.Barrier barrier -> stages.passed(barrier);

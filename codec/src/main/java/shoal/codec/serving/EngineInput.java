@@ -33,6 +33,9 @@ public sealed interface EngineInput extends CoordinatorInput {
     /** The pipeline has lost a stage, and requests wait for the next {@link Move}. */
     record Suspend(String why) implements EngineInput {}
 
+    /** The work on the next pipeline has made progress, so what waits for it waits on. */
+    record Advanced() implements EngineInput {}
+
     /** The connection to a peer is gone. */
     record Disconnected(NodeId peer, String why) implements EngineInput {}
 

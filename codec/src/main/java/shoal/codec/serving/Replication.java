@@ -112,6 +112,11 @@ final class Replication {
         }
     }
 
+    /** No client could fetch an answer so far, so their time begins anew. */
+    void keepAll() {
+        List.copyOf(expiries.keySet()).forEach(this::keep);
+    }
+
     private void keep(String id) {
         expiries.putLast(id, clock.getAsLong() + KEEP_NANOS);
     }

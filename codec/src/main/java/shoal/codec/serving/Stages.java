@@ -167,7 +167,9 @@ final class Stages {
                 Math.min(BatchHead.MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
                 accepted.getLast().draftBlock() && !hasStrangers,
                 accepted.stream().allMatch(Result.TaskAccepted::runsAhead),
-                hasStrangers);
+                hasStrangers,
+                Float.BYTES * widest,
+                contextLength);
     }
 
     void replicateTo(List<@Nullable Contact> now) {
@@ -251,7 +253,7 @@ final class Stages {
             case Frame.Barrier _, Frame.Embedded _ -> now.node(last).equals(sender);
             case Frame.ExpertReport report ->
                 report.stage() <= last && now.node(report.stage()).equals(sender);
-            case Frame.StageFailed _, Frame.EmbedFailed _ -> now.runsOn(sender);
+            case Frame.StageFailed _, Frame.EmbedFailed _, Frame.Computing _ -> now.runsOn(sender);
         };
     }
 

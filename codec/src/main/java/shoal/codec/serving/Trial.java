@@ -8,10 +8,12 @@ import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.WarmUpBudget;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 
 /**
@@ -82,6 +84,12 @@ final class Trial {
     }
 
     void feed(EngineInput input) {
+        if (budget == null
+                && input instanceof EngineInput.Heard(NodeId sender, Frame.Computing _)
+                && pipeline.runsOn(sender)) {
+            untilNanos = clock.getAsLong() + patience.toNanos();
+            nested.feed(new EngineInput.Advanced());
+        }
         nested.feed(input);
     }
 

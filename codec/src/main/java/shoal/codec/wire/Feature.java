@@ -44,7 +44,9 @@ public enum Feature {
     /** The sender is its swarm's rendezvous, whatever role it names. */
     RENDEZVOUS(null),
     /** The sender has no use for the clustered event bus, so no machine starts one for it. */
-    NO_BUS(null);
+    NO_BUS(null),
+    /** The sender takes {@link Frame.Computing} from stages. */
+    PROGRESS(null);
 
     private final @Nullable StreamKind stream;
 

@@ -546,6 +546,9 @@ public sealed interface Frame {
         }
     }
 
+    /** A stage has unfinished work of this pipeline, and its node is making progress. It needs {@link Feature#PROGRESS}. */
+    record Computing(long pipeline, Epoch epoch) implements Frame, FromStage {}
+
     /**
      * Asks a node with {@link Feature#TRACES} to export spans for the work that its stages have done on a sequence since the last such
      * frame. It follows the work, so that the token path carries no trace context.

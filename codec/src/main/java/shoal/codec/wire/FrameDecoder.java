@@ -363,6 +363,7 @@ public final class FrameDecoder {
                 new Frame.ExportSpans(
                         c.readLong("pipeline"), c.readLong("session"), TraceContext.read(c), readFlag(c, "decode"));
             case DOOR_TRACE -> new Frame.DoorTrace(TraceContext.read(c));
+            case COMPUTING -> new Frame.Computing(c.readLong("pipeline"), readEpoch(c));
             case BARRIER ->
                 new Frame.Barrier(
                         c.readLong("pipeline"), readEpoch(c), c.readUnsignedShort("stage"), c.readInt("number"));

@@ -231,6 +231,7 @@ public final class FrameEncoder {
                 w.putByte(f.withDecode() ? 1 : 0);
             }
             case Frame.DoorTrace f -> f.parent().write(w);
+            case Frame.Computing f -> w.putLong(f.pipeline()).putInt(f.epoch().number());
             case Frame.Barrier f ->
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())

@@ -6,6 +6,7 @@ public sealed interface FromStage
                 Frame.StageFailed,
                 Frame.ExpertReport,
                 Frame.Barrier,
+                Frame.Computing,
                 Frame.Embedded,
                 Frame.EmbedFailed {
     long pipeline();

@@ -93,7 +93,8 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         this.bus = bus;
         this.commands = commands;
         this.driver = driver;
-        placing = new Placer(vertx, endpoint, bus, commands, profile);
+        placing = new Placer(
+                vertx, endpoint, bus, commands, profile, () -> driver.state() == null ? 0 : state().neededContext());
         expertOrders = new ExpertOrders(commands, profile);
         watch = new Heartbeats(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
         members = new Members(vertx, bus, commands, profile, watch, this);
@@ -123,6 +124,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
         bus.listen(Addresses.MILESTONE, _ -> reviews.wake());
         bus.listen(Addresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
         bus.onNews(Command.ShardDamaged.class, this::damaged);
+        bus.onNews(Command.ShardProgress.class, (node, progress) -> feed(new UpkeepInput.Fetching(node, progress)));
         // A standby learns in this way where the spares are.
         bus.onNews(Command.ShardLoaded.class, (node, _) -> {
             if (driver.engine() == null && members.get(node) != null) {
@@ -437,7 +439,7 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                             String.format(Locale.ROOT, "%.2f", planned.plan().tokenNanos() / 1e6));
                     reached(Milestone.HOLDINGS_CHECKED, "checked which nodes have their shards loaded");
                     return new UpkeepInput.Planned(
-                            wish.ticket(), planned.model().shardRanges(), nodes, 0);
+                            wish.ticket(), planned.model().shardRanges(), nodes, 0, planned.context());
                 });
     }
 
@@ -455,7 +457,8 @@ final class ReconcilerDriver implements Heartbeats.Listener, Members.Listener, A
                             wish.ticket(),
                             better == null ? List.of() : better.model().shardRanges(),
                             better == null ? List.of() : better.computing(),
-                            found.searchNanos());
+                            found.searchNanos(),
+                            better == null ? 0 : better.context());
                 });
     }
 

@@ -5,11 +5,13 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -76,6 +78,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private StageSpans spans = new StageSpans(Tracer.OFF);
     private ComputeThread compute;
     private IdleSlices slices;
+    private WorkReports reports;
 
     /** Layers that are being opened while they come. */
     private record Coming(Hash256 piecesRoot, Hash256 infoHash, LayerRange layers) {
@@ -123,6 +126,13 @@ public final class InferenceStageVerticle extends VerticleBase {
     public Future<?> start() {
         compute = new ComputeThread(vertx);
         slices = new IdleSlices(vertx, compute, host, () -> bus.tell(Addresses.BUSY, new Local.Busy()));
+        Future<Thread> computing = compute.run(Thread::currentThread);
+        reports = new WorkReports(
+                vertx,
+                () -> computing.succeeded()
+                        ? ManagementFactory.getThreadMXBean()
+                                .getThreadCpuTime(computing.result().threadId())
+                        : 0);
         endpoint.onStream(StreamKind.STAGE, this::serve);
         endpoint.onPeerLost(this::dropSessionsOf);
         bus.answerLocally(
@@ -247,9 +257,10 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Resumes one micro-batch at a time, so that the node's other work can run in between. */
     private void goOn(Key key, PipelineStage waits) {
-        slices.workBegins();
-        compute.run(waits::goOn).onComplete(done -> {
-            slices.workEnds();
+        if (!(members.get(key) instanceof Member now)) {
+            return;
+        }
+        compute(now, waits::goOn).onComplete(done -> {
             PipelineStage.Step step = done.result();
             Member member = members.get(key);
             if (step == null || member == null || member.stage() != waits) {
@@ -328,23 +339,26 @@ public final class InferenceStageVerticle extends VerticleBase {
                         copies,
                         ways,
                         ExpertReports.begin(context, runs.paging(), task, ways.coordinator())));
+        // It may wait behind long micro-batches, of an earlier epoch or of another model.
+        WorkReports.Work work = reports.begin(task, ways.coordinator());
         return compute.run(() -> {
-            boolean fresh = runs.join(task.epoch());
-            StageRoom room = host.room(stage);
-            return new Result.TaskAccepted(
-                    task.pipeline(),
-                    task.stage(),
-                    true,
-                    room.pages(),
-                    fresh,
-                    host.order(),
-                    0,
-                    fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
-                    room.contextLength(),
-                    room.snapshotPages(),
-                    stage.draftBlock() != null,
-                    true);
-        });
+                    boolean fresh = runs.join(task.epoch());
+                    StageRoom room = host.room(stage);
+                    return new Result.TaskAccepted(
+                            task.pipeline(),
+                            task.stage(),
+                            true,
+                            room.pages(),
+                            fresh,
+                            host.order(),
+                            0,
+                            fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
+                            room.contextLength(),
+                            room.snapshotPages(),
+                            stage.draftBlock() != null,
+                            true);
+                })
+                .andThen(_ -> work.end());
     }
 
     /** Drops the stages that a coordinator of an earlier term set up for this model. */
@@ -677,15 +691,23 @@ public final class InferenceStageVerticle extends VerticleBase {
         return member;
     }
 
+    /** Hands the computing thread work that a request waits for. */
+    private <T> Future<T> compute(Member member, Callable<T> task) {
+        slices.workBegins();
+        WorkReports.Work work = reports.begin(member.task(), member.coordinator());
+        return compute.run(task).andThen(_ -> {
+            work.end();
+            slices.workEnds();
+        });
+    }
+
     private void work(BatchHead head, int stage, Runnable done, Task task) {
         Member member = member(head.pipeline(), head.epoch(), stage);
         if (member == null) {
             done.run();
             return;
         }
-        slices.workBegins();
-        compute.run(() -> task.run(member)).onComplete(result -> {
-            slices.workEnds();
+        compute(member, () -> task.run(member)).onComplete(result -> {
             done.run();
             if (result.succeeded()) {
                 spans.computed(member.task(), head, result.result());
@@ -708,9 +730,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             done.run();
             return;
         }
-        slices.workBegins();
-        compute.run(() -> member.stage().embedding().run(texts)).onComplete(result -> {
-            slices.workEnds();
+        compute(member, () -> member.stage().embedding().run(texts)).onComplete(result -> {
             done.run();
             Throwable failure = result.cause();
             if (result.succeeded()) {

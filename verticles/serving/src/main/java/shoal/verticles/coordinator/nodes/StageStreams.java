@@ -29,7 +29,8 @@ import shoal.verticles.peer.Peers;
 /** The streams between a coordinator and its stages. One event loop. */
 public final class StageStreams {
     private static final Logger LOG = LoggerFactory.getLogger(StageStreams.class);
-    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+    /** A node takes its task behind what it is computing. The coordinator gives up much sooner on one that makes no progress. */
+    private static final Duration ASK_TIMEOUT = Duration.ofHours(2);
 
     /** An engine and its trial are two pipelines, and the stages of earlier ones may still be heard. */
     private static final int REMEMBERED_PIPELINES = 64;

@@ -10,10 +10,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -22,6 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
+import shoal.codec.base.ByteSize;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -32,9 +33,11 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Moving;
@@ -47,6 +50,7 @@ import shoal.codec.pipeline.PlanReport;
 import shoal.codec.pipeline.Privacy;
 import shoal.codec.pipeline.SpeedWindow;
 import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -74,6 +78,7 @@ public final class Placer {
     private final CommandBus bus;
     private final Profile profile;
     private final Set<NodeId> privateNodes;
+    private final IntSupplier neededContext;
     private final RoundTripBook roundTrips = new RoundTripBook();
 
     /** Since when nodes are known to compute much slower than they were measured. */
@@ -82,7 +87,15 @@ public final class Placer {
     /** As {@link Addresses#DISK_LIMITS}. Workers read it. */
     private volatile Map<NodeId, List<LayerRange>> diskLimits = Map.of();
 
-    public Placer(Vertx vertx, Peers endpoint, CommandBus bus, Commands commands, Profile profile) {
+    /** @param neededContext as {@link Coordinator#neededContext} */
+    public Placer(
+            Vertx vertx,
+            Peers endpoint,
+            CommandBus bus,
+            Commands commands,
+            Profile profile,
+            IntSupplier neededContext) {
+        this.neededContext = neededContext;
         this.bus = bus;
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -109,6 +122,11 @@ public final class Placer {
         /** Returns the node that computes each of the model's shards. */
         public List<NodeId> computing() {
             return placement.nodesByShard().stream().map(List::getFirst).toList();
+        }
+
+        /** The positions that each stage holds at least. */
+        public int context() {
+            return question.cuts().positions();
         }
 
         /** Returns a plan that is clearly better than the present pipeline, or null. */
@@ -150,6 +168,7 @@ public final class Placer {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return Future.join(measureWays(all), learnDisks(model)).compose(_ -> {
             LinkTimes links = links();
+            var wish = new Wish(sequences, neededContext.getAsInt(), false, false);
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
@@ -161,9 +180,7 @@ public final class Placer {
                                 model,
                                 measured,
                                 links,
-                                sequences,
-                                false,
-                                false,
+                                wish,
                                 now.nodes().stream().distinct().count() == 1
                                         ? now.nodes().getFirst()
                                         : null);
@@ -196,91 +213,94 @@ public final class Placer {
         Future<?> measured = keep ? Future.succeededFuture() : Future.join(measureWays(all), learnDisks(model));
         return measured.compose(_ -> {
             Map<Set<NodeId>, Long> known = roundTrips.all();
-            return vertx.executeBlocking(
-                    () -> compute(model, all, links(known, endpoint.nodeId()), sequences, keep, explain, null), false);
+            var wish = new Wish(sequences, neededContext.getAsInt(), keep, explain);
+            return vertx.executeBlocking(() -> compute(model, all, links(known, endpoint.nodeId()), wish, null), false);
         });
     }
 
-    /** Machines on battery compute only where the others cannot hold the model. */
+    /** @param positions as {@link Coordinator#neededContext} */
+    private record Wish(int sequences, int positions, boolean keep, boolean explain) {}
+
+    /** Machines on battery compute only where the others cannot hold the model with as long a context. */
     private Planned compute(
-            Model model,
-            List<Result.Capabilities> nodes,
-            LinkTimes links,
-            int sequences,
-            boolean keep,
-            boolean explain,
-            @Nullable NodeId trunk) {
+            Model model, List<Result.Capabilities> nodes, LinkTimes links, Wish wish, @Nullable NodeId trunk) {
         List<Result.Capabilities> plugged =
                 nodes.stream().filter(node -> !node.onBattery()).toList();
         if (!plugged.isEmpty() && plugged.size() < nodes.size()) {
             try {
-                return computeOn(model, plugged, links, sequences, keep, explain, trunk);
+                Planned without = computeOn(model, plugged, links, wish, trunk);
+                if (without.context()
+                        >= costs(model, model.shardParts(), wish.positions()).positions()) {
+                    return without;
+                }
+                Planned with = computeOn(model, nodes, links, wish, trunk);
+                return with.context() > without.context() ? with : without;
             } catch (PlacementPlanner.NoPlacementException needed) {
                 LOG.debug("machines on battery are needed: {}", needed.getMessage());
             }
         }
-        return computeOn(model, nodes, links, sequences, keep, explain, trunk);
+        return computeOn(model, nodes, links, wish, trunk);
     }
 
-    /**
-     * Nodes may be set to a shorter context or a narrower cache than is assumed here, so in the end weights alone decide.
-     *
-     * @param trunk the node that runs all layers now, or null
-     */
+    /** @param trunk the node that runs all layers now, or null */
     private Planned computeOn(
-            Model model,
-            List<Result.Capabilities> nodes,
-            LinkTimes links,
-            int sequences,
-            boolean keep,
-            boolean explain,
-            @Nullable NodeId trunk) {
+            Model model, List<Result.Capabilities> nodes, LinkTimes links, Wish wish, @Nullable NodeId trunk) {
         // After a loss the same cut comes first: no node reloads layers for it.
-        List<List<LayerWeights.Part>> choices = keep && model.isUnsplit()
-                ? List.of(model.shardParts(), model.finestParts())
-                : List.of(model.finestParts());
+        List<Fitting.Cut> cuts = (wish.keep() && model.isUnsplit()
+                        ? Stream.of(model.shardParts(), model.finestParts())
+                        : Stream.of(model.finestParts()))
+                .map(parts -> new Fitting.Cut(
+                        parts,
+                        new PlacementPlanner.Question(
+                                parts.stream()
+                                        .map(LayerWeights.Part::memoryBytes)
+                                        .toList(),
+                                candidates(model, parts, nodes),
+                                endpoint.nodeId(),
+                                links,
+                                wish.sequences(),
+                                wish.keep(),
+                                costs(model, parts, wish.positions()),
+                                allowed(
+                                        model,
+                                        parts.stream()
+                                                .map(LayerWeights.Part::layers)
+                                                .toList()))))
+                .toList();
         Map<NodeId, Result.Paging> paging = new HashMap<>();
         nodes.stream().filter(node -> node.paging() != null).forEach(node -> paging.put(node.node(), node.paging()));
-        PlacementPlanner.NoPlacementException refusal = null;
-        for (boolean withContext : new boolean[] {true, false}) {
-            for (List<LayerWeights.Part> parts : choices) {
-                List<LayerRange> ranges =
-                        parts.stream().map(LayerWeights.Part::layers).toList();
-                var question = new PlacementPlanner.Question(
-                        parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                        candidates(model, parts, nodes),
-                        endpoint.nodeId(),
-                        links,
-                        sequences,
-                        keep,
-                        withContext
-                                ? memory(model, profile)
-                                        .cuts(ranges, profile.compute().contextLength())
-                                : CutCosts.NONE,
-                        allowed(model, ranges));
-                MixturePlanner.Choice mixture = model.experts().isEmpty()
-                        ? null
-                        : new MixturePlanner(question, new MixturePlanner.Mixture(model.experts(), parts), paging)
-                                .choose(profile.coordinator().placeBy(), trunk);
-                PlacementPlanner.Question asked =
-                        mixture == null ? question : mixture.chosen().question();
-                try {
-                    return cut(
-                            model,
-                            ranges,
-                            asked,
-                            explain
-                                    ? PlacementPlanner.explain(asked)
-                                    : mixture == null
-                                            ? PlacementPlanner.place(asked)
-                                            : mixture.chosen().plan(),
-                            mixture);
-                } catch (PlacementPlanner.NoPlacementException tooLittleMemory) {
-                    refusal = tooLittleMemory;
-                }
-            }
+        try {
+            Fitting.Fit fit = new Fitting(
+                            cuts,
+                            cut -> model.experts().isEmpty()
+                                    ? null
+                                    : new MixturePlanner(
+                                                    cut.question(),
+                                                    new MixturePlanner.Mixture(model.experts(), cut.parts()),
+                                                    paging)
+                                            .choose(profile.coordinator().placeBy(), trunk))
+                    .place();
+            PlacementPlanner.Question asked = fit.cut().question();
+            return cut(
+                    model,
+                    fit.cut().ranges(),
+                    asked,
+                    wish.explain() ? PlacementPlanner.explain(asked) : fit.plan(),
+                    fit.mixture());
+        } catch (PlacementPlanner.NoPlacementException refusal) {
+            throw explained(model, nodes, refusal);
         }
-        throw explained(model, nodes, Objects.requireNonNull(refusal));
+    }
+
+    /** @param positions that running answers need, if that is more than the profile's context */
+    private CutCosts costs(Model model, List<LayerWeights.Part> parts, int positions) {
+        int wanted = MemoryAccount.wantedContext(
+                model.config().contextLength(), profile.compute().contextLength());
+        return memory(model, profile)
+                .cuts(
+                        parts.stream().map(LayerWeights.Part::layers).toList(),
+                        Math.max(wanted, positions),
+                        model.shared(parts));
     }
 
     /** The planner speaks of shards and their memory, which misleads where it cuts layers itself or privacy is the cause. */
@@ -312,20 +332,16 @@ public final class Placer {
             why =
                     "the model is divided among several disks, and a machine with a share is off or has too little memory for it. shoal list shows them.";
         } else if (model.isUnsplit()
-                && !nodes.isEmpty()
+                && refusal.missingBytes() > 0
                 && nodes.stream().allMatch(node -> node.pinnedShard() == null)) {
-            double unit = all >= 1e9 ? 1e9 : 1e6;
-            why = String.format(
-                    Locale.ROOT,
-                    "there is too little memory: the model needs %1$.1f %2$s in whole layers, and %3$s %4$.1f %2$s.",
-                    all / unit,
-                    all >= 1e9 ? "GB" : "MB",
-                    nodes.size() == 1 ? "the only machine offers" : "the " + nodes.size() + " machines offer",
-                    here / unit);
+            why = "there is too little memory: "
+                    + (nodes.size() == 1 ? "the only machine has " : "the " + nodes.size() + " machines have ")
+                    + ByteSize.text(here) + " for the model, and it needs " + ByteSize.text(refusal.missingBytes())
+                    + " more. Add a machine, offer more (shoal config set memory), or take a smaller model.";
         } else {
             return refusal;
         }
-        return new PlacementPlanner.NoPlacementException(why);
+        return new PlacementPlanner.NoPlacementException(why, refusal.missingBytes());
     }
 
     /** The model as finely as it can be placed. */
@@ -335,7 +351,7 @@ public final class Placer {
         return new ModelParts(
                 ranges,
                 finest.stream().map(LayerWeights.Part::memoryBytes).toList(),
-                memory(model, profile).cuts(ranges, profile.compute().contextLength()),
+                costs(model, finest, 0),
                 allowed(model, ranges));
     }
 
@@ -380,11 +396,11 @@ public final class Placer {
         report.put(
                 "memory",
                 memory(planned.model(), profile)
-                        .report(
-                                planned.parts(),
-                                planned.question().partBytes(),
-                                planned.plan(),
-                                profile.compute().contextLength()));
+                        .report(planned.parts(), planned.question().partBytes(), planned.plan(), planned.context()));
+        report.put("context", planned.context());
+        report.put(
+                "wanted_context",
+                costs(planned.model(), planned.model().shardParts(), 0).positions());
         if (planned.mixture() != null) {
             report.put("mixture", PlanReport.of(planned.mixture(), NodeId::toHex));
         }
