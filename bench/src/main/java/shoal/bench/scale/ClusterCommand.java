@@ -31,6 +31,12 @@ public final class ClusterCommand extends BenchCommand {
             description = "The first; default ${DEFAULT-VALUE}. With --seeds 1 its story is told.")
     private long first;
 
+    @Option(
+            names = "--real-size",
+            description =
+                    "Draw models of 1 to 150 GB, prompts of up to 30,000 tokens, a home's links and disks, and up to 12 machines.")
+    private boolean realSize;
+
     private record Totals(long answers, long faults, long takeovers, long seconds) {
         Totals plus(Totals other) {
             return new Totals(
@@ -39,6 +45,10 @@ public final class ClusterCommand extends BenchCommand {
                     takeovers + other.takeovers,
                     seconds + other.seconds);
         }
+    }
+
+    private Cluster.Outcome run(long seed) {
+        return realSize ? Cluster.runAtRealSize(seed) : Cluster.run(seed);
     }
 
     @Override
@@ -50,7 +60,7 @@ public final class ClusterCommand extends BenchCommand {
         Totals all = LongStream.range(0, seeds)
                 .parallel()
                 .mapToObj(index -> {
-                    Cluster.Outcome outcome = Cluster.run(first + index);
+                    Cluster.Outcome outcome = run(first + index);
                     if (outcome.violation() != null) {
                         violations.put(outcome.seed(), outcome.violation());
                     }
@@ -65,7 +75,7 @@ public final class ClusterCommand extends BenchCommand {
         if (seeds == 1 || !violations.isEmpty()) {
             long told = violations.isEmpty() ? first : violations.firstKey();
             progress("The story of seed " + told + ":");
-            Cluster.run(told).story().forEach(BenchCommand::progress);
+            run(told).story().forEach(BenchCommand::progress);
         }
         Report report = new Report("cluster", Machine.measured())
                 .setting("seeds", seeds)

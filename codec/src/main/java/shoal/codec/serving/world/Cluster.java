@@ -12,13 +12,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Privacy;
 import shoal.codec.serving.Engine;
@@ -37,6 +37,9 @@ import shoal.codec.sim.Simulation;
  *       and for 5 s if it falls silent.
  *   <li>Further models come and go meanwhile, as {@link SimModels} says.
  * </ul>
+ *
+ * <p>{@link #runAtRealSize} draws a model of many gigabytes instead, long prompts, and a home's links and disks. There an answer may fail
+ * only for being longer than the remaining machines can hold, and "soon" counts from the last byte or step that any machine has worked on.
  *
  * <p>The method is FoundationDB's (Zhou et al., SIGMOD 2021, section 4).
  */
@@ -59,7 +62,10 @@ public final class Cluster {
     final Simulation simulation;
     final RandomGenerator random;
     final Scenario scenario;
+    final Sizes sizes;
     final SimStreams streams;
+    final SimTransfers transfers = new SimTransfers(this);
+    final SimFaults faults = new SimFaults(this);
     final List<SimHost> hosts = new ArrayList<>();
     final ModelParts parts;
     final SimModels models;
@@ -71,6 +77,11 @@ public final class Cluster {
     private final Map<NodeId, SimHost> byId = new HashMap<>();
     private final List<SimAnswer> answers = new ArrayList<>();
     private final List<Map.Entry<Long, String>> story = new ArrayList<>();
+    /** Whether layers come at once, as if they had been fetched before. That spares a first load of many hours. */
+    boolean isPrepared;
+
+    private long workedNanos;
+    private int context = Sizes.MODEL_CONTEXT;
     private boolean isHelped;
     private int leaderships;
 
@@ -80,10 +91,11 @@ public final class Cluster {
     private @Nullable SimHost victim;
     private long allowedPauseNanos = Long.MAX_VALUE;
 
-    private Cluster(long seed) {
+    private Cluster(long seed, Function<RandomGenerator, Scenario> drawing) {
         simulation = Simulation.of(seed);
         random = simulation.random("cluster", 0);
-        scenario = Scenario.draw(simulation.random("scenario", 0));
+        scenario = drawing.apply(simulation.random("scenario", 0));
+        sizes = scenario.sizes();
         warmsUp = simulation.random("warm-up", 0).nextInt(8) == 0;
         streams = new SimStreams(simulation, scenario.hosts().size(), scenario.mostDelayMicros());
         scenario.hosts().forEach(spec -> hosts.add(new SimHost(this, hosts.size(), spec)));
@@ -92,20 +104,28 @@ public final class Cluster {
                 .filter(host -> !host.spec.stranger())
                 .map(host -> host.id)
                 .collect(Collectors.toSet());
+        List<LayerRange> layers = IntStream.range(0, sizes.layers())
+                .mapToObj(layer -> new LayerRange(layer, layer))
+                .toList();
         parts = new ModelParts(
-                IntStream.range(0, Scenario.LAYERS)
-                        .mapToObj(layer -> new LayerRange(layer, layer))
-                        .toList(),
-                Collections.nCopies(Scenario.LAYERS, SimPlanner.LAYER_BYTES),
-                CutCosts.NONE,
+                layers,
+                Collections.nCopies(sizes.layers(), sizes.layerBytes()),
+                sizes.costs(layers, 0),
                 scenario.has(Scenario.Trait.PRIVATE_LAYERS)
-                        ? new Privacy(trusted, Set.of(0, Scenario.LAYERS - 1))
+                        ? new Privacy(trusted, Set.of(0, sizes.layers() - 1))
                         : Privacy.NONE);
         models = new SimModels(this);
     }
 
     public static Outcome run(long seed) {
-        var cluster = new Cluster(seed);
+        return run(new Cluster(seed, Scenario::draw));
+    }
+
+    public static Outcome runAtRealSize(long seed) {
+        return run(new Cluster(seed, Scenario::drawReal));
+    }
+
+    private static Outcome run(Cluster cluster) {
         String violation = null;
         try {
             cluster.play();
@@ -123,15 +143,22 @@ public final class Cluster {
 
     private void play() {
         tell("machines " + scenario.hosts() + ", features " + scenario.traits());
+        if (sizes.isReal()) {
+            tell("the model has " + sizes);
+            hosts.getFirst().stored.set(0, sizes.layers());
+            isPrepared = sizes.loadSeconds() > Duration.ofMinutes(30).toSeconds();
+        }
         hosts.forEach(host -> host.start(host.number == 0));
         await(() -> leader() != null, "the swarm does not start");
+        isPrepared = false;
         simulation.runFor(Duration.ofMillis(random.nextInt(4) == 0 ? 16_000 : 2_000));
+        context();
         models.ask();
-        var faults = new SimFaults(this);
+
         int lastMillis = 0;
         for (Scenario.Fault fault : scenario.faults()) {
-            later(fault.atMillis(), () -> strike(faults, fault));
-            later(fault.atMillis() - random.nextInt(500), this::ask);
+            later(fault.atMillis(), () -> strike(fault));
+            later(fault.atMillis() - random.nextInt(sizes.answerMillis()), this::ask);
             later(fault.atMillis() + random.nextInt(fault.forMillis()), this::ask);
             later(fault.atMillis() + fault.forMillis() - random.nextInt(100), this::ask);
             lastMillis = Math.max(lastMillis, fault.atMillis() + fault.forMillis());
@@ -159,14 +186,37 @@ public final class Cluster {
     }
 
     private void await(BooleanSupplier condition, String otherwise) {
-        long end = simulation.nowNanos() + RECOVERY.toNanos();
+        long begun = simulation.nowNanos();
+        // Work that goes on for so long goes in circles.
+        long circlesNanos = sizes.isReal() ? (long) (10e9 * sizes.loadSeconds() + 50e6 * sizes.answerMillis()) : 0;
         while (!condition.getAsBoolean()) {
-            if (simulation.nowNanos() > end) {
-                throw new Violation(otherwise + " within " + RECOVERY.toSeconds() + " s; open are "
+            if (simulation.nowNanos()
+                    > Math.clamp(workedNanos, begun, begun + circlesNanos)
+                            + patience().toNanos()) {
+                throw new Violation(otherwise + " within " + (simulation.nowNanos() - begun) / 1_000_000_000
+                        + " s; open are "
                         + answers.stream().filter(answer -> !answer.isOver()).toList() + " and " + leftovers());
             }
             simulation.runFor(Duration.ofMillis(200));
         }
+    }
+
+    /** An answer that is too long for the machines waits a minute for others. */
+    private Duration patience() {
+        return sizes.isReal() ? RECOVERY.plusMinutes(1) : RECOVERY;
+    }
+
+    /** A machine has fetched, read or computed. */
+    void worked() {
+        workedNanos = simulation.nowNanos();
+    }
+
+    /** The longest sequence that the stages last took. */
+    int context() {
+        if (leader() instanceof SimHost host && host.coordinator().state.engine() instanceof Engine engine) {
+            context = engine.contextLength();
+        }
+        return context;
     }
 
     /** Null unless exactly one coordinator leads, and has a pipeline. */
@@ -210,7 +260,7 @@ public final class Cluster {
         return left;
     }
 
-    private void strike(SimFaults faults, Scenario.Fault fault) {
+    private void strike(Scenario.Fault fault) {
         SimHost leader = leader();
         SimHost host = fault.host() >= 0 ? hosts.get(fault.host()) : leader == null ? hosts.getFirst() : leader;
         boolean isAlone = fault.kind() != Scenario.Kind.PARTITION && fault.kind() != Scenario.Kind.ONE_WAY;
@@ -218,6 +268,7 @@ public final class Cluster {
             victim = host;
             rightful = host == leader ? null : leader;
             if (!scenario.audits()
+                    && !sizes.isReal()
                     && fault.kind() != Scenario.Kind.NEW_ADDRESS
                     && hasSpareFor(
                             host,

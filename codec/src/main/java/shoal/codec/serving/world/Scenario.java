@@ -15,8 +15,11 @@ import java.util.stream.IntStream;
  * @param mostDelayMicros of a message between two machines
  * @param faults in the order of their times
  */
-record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<Fault> faults) {
-    static final int LAYERS = 6;
+record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<Fault> faults, Sizes sizes) {
+    private static final int LAYERS = Sizes.TOY_LAYERS;
+
+    private static final List<String> NAMES =
+            List.of("ada", "bob", "cyd", "dan", "eve", "fay", "gus", "hal", "ivy", "jon", "kim", "lea");
 
     /** Faults begin within this time after the swarm first stands. */
     private static final int FAULT_WINDOW_MILLIS = 8_000;
@@ -106,13 +109,38 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
                         random.nextInt()))
                 .sorted(Comparator.comparingInt(Fault::atMillis))
                 .toList();
-        return new Scenario(hosts, traits, random.nextInt(4) == 0 ? 20_000 : 1_000, faults);
+        return new Scenario(hosts, traits, random.nextInt(4) == 0 ? 20_000 : 1_000, faults, Sizes.toy(hosts));
+    }
+
+    /** Real sizes, and faults that strike while answers run. Half of them take a machine for good. */
+    static Scenario drawReal(RandomGenerator random) {
+        Sizes sizes = Sizes.real(random);
+        List<Host> hosts = IntStream.range(0, sizes.machines().size())
+                .mapToObj(number -> new Host(
+                        NAMES.get(number),
+                        (int) (sizes.machines().get(number).memoryBytes() / sizes.layerBytes()),
+                        number < 2,
+                        false,
+                        false,
+                        false,
+                        Host.USUAL_ORDER))
+                .toList();
+        List<Fault> faults = IntStream.range(0, random.nextInt(1, 4))
+                .mapToObj(_ -> new Fault(
+                        sizes.answerMillis() + random.nextInt(sizes.answerMillis()),
+                        random.nextInt(100, 16_000),
+                        random.nextBoolean() ? Kind.KILL : Kind.values()[random.nextInt(Kind.values().length)],
+                        random.nextInt(4) == 0 ? -1 : random.nextInt(hosts.size()),
+                        random.nextInt()))
+                .sorted(Comparator.comparingInt(Fault::atMillis))
+                .toList();
+        return new Scenario(hosts, random.nextInt(4) == 0 ? Set.of(Trait.DRAFTS) : Set.of(), 1_000, faults, sizes);
     }
 
     /** The first two hosts can hold the model between them, and are trusted, honest and of today's version. */
     private static List<Host> hosts(RandomGenerator random, Set<Trait> traits) {
         var hosts = new ArrayList<Host>();
-        for (String name : List.of("ada", "bob", "cyd", "dan", "eve").subList(0, random.nextInt(2, 6))) {
+        for (String name : NAMES.subList(0, random.nextInt(2, 6))) {
             boolean mayBeOdd = hosts.size() >= 2;
             boolean older = mayBeOdd && traits.contains(Trait.OLDER_PEERS) && random.nextBoolean();
             boolean stranger = mayBeOdd && traits.contains(Trait.PRIVATE_LAYERS) && random.nextBoolean();

@@ -61,6 +61,7 @@ final class SimAnswer {
     private final List<Integer> received = new ArrayList<>();
     private @Nullable End attempt;
     private long lastTokenNanos;
+    private boolean isAccepted;
     private boolean over;
 
     SimAnswer(SimHost door, String name, int maxTokens) {
@@ -75,7 +76,11 @@ final class SimAnswer {
         if (scenario.has(Scenario.Trait.PREFIXES) || random.nextInt(8) == 0) {
             IntStream.range(0, SHARED_TOKENS).forEach(position -> tokens.add(1 + position % 7));
         }
-        random.ints(random.nextInt(8, 40), 1, HashModel.VOCABULARY).forEach(tokens::add);
+        int length = cluster.sizes.isReal()
+                ? Math.min(
+                        random.nextInt(8, cluster.sizes.longestPrompt()), cluster.context() - maxTokens - tokens.size())
+                : random.nextInt(8, 40);
+        random.ints(Math.max(8, length), 1, HashModel.VOCABULARY).forEach(tokens::add);
         prompt = List.copyOf(tokens);
         images = scenario.has(Scenario.Trait.IMAGES) && random.nextBoolean()
                 ? List.of(new PictureSpan(
@@ -88,12 +93,17 @@ final class SimAnswer {
         if (scenario.has(Scenario.Trait.DRAFTS) || scenario.has(Scenario.Trait.DRAFT_MODEL)) {
             features.add(RequestFeature.DRAFTS);
         }
-        if (random.nextInt(8) == 0) {
+        if (random.nextInt(8) == 0 && !cluster.sizes.isReal()) {
             features.add(RequestFeature.RECEIPT);
         }
         stopsAt = random.nextInt(4) == 0 ? random.nextInt(1, maxTokens + 1) : Integer.MAX_VALUE;
         expected = HashModel.undisturbed(
-                prompt, this::imageAt, Math.min(maxTokens, stopsAt), Set.of(HashModel.END), sampling, Scenario.LAYERS);
+                prompt,
+                this::imageAt,
+                Math.min(maxTokens, stopsAt),
+                Set.of(HashModel.END),
+                sampling,
+                cluster.sizes.layers());
         owner = process.drive(new AnswerOwner<>(), new Input.Tick<>(), this::carryOut);
     }
 
@@ -169,7 +179,10 @@ final class SimAnswer {
                         at,
                         reply -> reply.accept(
                                 at.coordinator().state.duty(at.process().nowNanos())),
-                        duty -> owner.accept(new Input.Replied<>(id, duty, "")));
+                        duty -> owner.accept(new Input.Replied<>(
+                                id,
+                                duty,
+                                duty == Duty.NOT_READY ? at.coordinator().state.whyNotReady() : "")));
             }
             case Effect.Discover<RequestEvent>() -> {}
             case Effect.Deliver<RequestEvent>(RequestEvent event) -> receive((RequestEvent.Token) event);
@@ -219,10 +232,18 @@ final class SimAnswer {
             boolean isChecked = cluster.scenario.audits() || features.contains(RequestFeature.RECEIPT);
             boolean isGivenUp = failed.code() == ErrorCode.LOST || failed.code() == ErrorCode.INTERNAL && isChecked;
             Violation.unless(
-                    (resumable || isChecked) && !cluster.scenario.isExact() && isGivenUp,
+                    (resumable || isChecked) && !cluster.scenario.isExact() && isGivenUp
+                            || failed.code() == ErrorCode.CONTEXT
+                                    && cluster.sizes.isReal()
+                                    && (!isAccepted || isTooLong()),
                     name + " fails: " + failed.message());
             door.tell("loses " + name + ": " + failed.message());
         }
+    }
+
+    /** Shorter contexts are planned in steps, so one that fits barely may not. */
+    private boolean isTooLong() {
+        return !cluster.sizes.fitOn(cluster.faults.remaining().map(SimHost::hardware), prompt.size() + maxTokens + 64);
     }
 
     /** The coordinator's side of the answer. */
@@ -280,6 +301,7 @@ final class SimAnswer {
 
         private void hear(RequestEvent event) {
             switch (event) {
+                case RequestEvent.Accepted _ -> isAccepted = true;
                 case RequestEvent.Token token
                 when told < stopsAt -> {
                     tell(new Input.Token<>(number, told, token.token(), token.provenance(), token));

@@ -60,7 +60,7 @@ final class SimCoordinator extends SimSurroundings {
         var engine = new EngineSettings(
                 "hash",
                 Hash256.ZERO,
-                4096,
+                cluster.sizes.isReal() ? Sizes.MODEL_CONTEXT : 4096,
                 Set.of(HashModel.END),
                 new Scheduler.Settings(1, 4, 64, 4, Duration.ofSeconds(60)),
                 null,
@@ -79,7 +79,7 @@ final class SimCoordinator extends SimSurroundings {
 
     void start(boolean leads) {
         feed(new CoordinatorInput.Placement(
-                new UpkeepInput.Found(cluster.parts, List.of(new LayerRange(0, Scenario.LAYERS - 1)))));
+                new UpkeepInput.Found(cluster.parts, List.of(new LayerRange(0, cluster.sizes.layers() - 1)))));
         nodes.start();
         feed(new CoordinatorInput.Election(new Succession.Input.Begin(leads)));
     }
@@ -194,6 +194,11 @@ final class SimCoordinator extends SimSurroundings {
     @Override
     public Contact self() {
         return host.contact;
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return cluster.sizes.width();
     }
 
     @Override

@@ -7,6 +7,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.serving.CoordinatorInput;
 
@@ -23,16 +24,17 @@ final class SimFaults {
 
     /** Whether the machines that are left without this one can coordinate, and hold the model by their honest and trusted nodes. */
     boolean canSpare(SimHost host) {
-        List<Scenario.Host> left = cluster.hosts.stream()
-                .filter(other -> other != host && !gone.contains(other))
-                .map(other -> other.spec)
-                .toList();
-        return left.stream().anyMatch(Scenario.Host::coordinates)
-                && left.stream()
-                                .filter(spec -> !spec.stranger() && !spec.lies())
-                                .mapToInt(Scenario.Host::layers)
-                                .sum()
-                        >= Scenario.LAYERS;
+        return remaining().anyMatch(other -> other != host && other.spec.coordinates())
+                && cluster.sizes.fitOn(
+                        remaining()
+                                .filter(other -> other != host && !other.spec.stranger() && !other.spec.lies())
+                                .map(SimHost::hardware),
+                        MemoryAccount.LEAST_CONTEXT);
+    }
+
+    /** The machines that are not gone for good. */
+    Stream<SimHost> remaining() {
+        return cluster.hosts.stream().filter(host -> !gone.contains(host));
     }
 
     void begin(Scenario.Fault fault, SimHost host) {

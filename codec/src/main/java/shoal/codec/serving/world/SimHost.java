@@ -65,6 +65,10 @@ final class SimHost {
         }
     }
 
+    Sizes.Hardware hardware() {
+        return cluster.sizes.machines().get(number);
+    }
+
     SimProcess process() {
         return process;
     }

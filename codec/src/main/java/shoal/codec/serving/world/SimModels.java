@@ -40,7 +40,7 @@ final class SimModels {
     SimModels(Cluster cluster) {
         this.cluster = cluster;
         random = cluster.simulation.random("models", 0);
-        isOn = random.nextInt(4) == 0;
+        isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal();
         // Half of the seeds have sizes that seem to fit, so that only the coordinators find the lack of room.
         long large =
                 random.nextBoolean() ? SimResidency.MEMORY * takingPart().count() * 2 / 3 : SimResidency.MEMORY / 4;

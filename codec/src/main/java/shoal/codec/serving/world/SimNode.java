@@ -3,6 +3,7 @@ package shoal.codec.serving.world;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +23,10 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MemoryAccount;
+import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Leases;
 import shoal.codec.serving.Terms;
@@ -34,9 +38,9 @@ import shoal.codec.wire.FromStage;
 
 /** A node: it loads layers, answers heartbeats with the real {@link Leases}, and runs stages under the real {@link Terms}. */
 final class SimNode {
-    private static final int PAGES = 256;
+    private static final int TOY_POSITIONS = 4096;
     private static final int LOG_BYTES = 1 << 16;
-    private static final int MICROS_PER_LAYER = 8_000;
+    private static final int WORD_MILLIS = 1000;
 
     private record Place(long pipeline, int stage) {}
 
@@ -52,6 +56,11 @@ final class SimNode {
 
         @Nullable End spare;
 
+        final ArrayDeque<Frame> unsent = new ArrayDeque<>();
+        long sendsUntilNanos;
+        int unfinished;
+        boolean reports;
+
         Running(StageModel model, Command.ExecuteTask task, End coordinator) {
             this.model = model;
             this.task = task;
@@ -65,7 +74,12 @@ final class SimNode {
     /** The newest that a coordinator has named. */
     Epoch epoch = new Epoch(0);
 
-    private final SimHost host;
+    final SimHost host;
+    private final Sizes sizes;
+
+    /** The layers that their first step has to read from the disk. */
+    private final Set<LayerRange> cold = new HashSet<>();
+
     private final Cluster cluster;
     private final Terms terms = new Terms();
     private final Map<Place, Running> stages = new LinkedHashMap<>();
@@ -76,37 +90,92 @@ final class SimNode {
     SimNode(SimHost host) {
         this.host = host;
         cluster = host.cluster;
+        sizes = cluster.sizes;
     }
 
     Member describe() {
         Set<LayerRange> onDisk = host.stored.stream()
                 .mapToObj(layer -> new LayerRange(layer, layer))
                 .collect(Collectors.toSet());
-        return new Member(host.id, host.spec.layers() * SimPlanner.LAYER_BYTES, null, loaded, onDisk, "");
+        return new Member(host.id, host.hardware().memoryBytes(), null, loaded, onDisk, "");
     }
 
-    void load(long ticket, LayerRange layers, Consumer<UpkeepInput> reply) {
+    void load(UpkeepEffect.Load wish, Consumer<Command.ShardProgress> progress, Consumer<UpkeepInput> reply) {
+        LayerRange layers = wish.layers();
+        long ticket = wish.ticket();
         Violation.unless(cluster.parts.allows(host.id, layers), "a stranger is given private layers");
         boolean isStored = host.stored.nextClearBit(layers.first()) > layers.last();
-        host.process().after(loaded.contains(layers) ? 0 : cluster.random.nextInt(50, isStored ? 150 : 900), () -> {
-            int besides = loaded.stream()
-                    .filter(other -> other.last() < layers.first() || other.first() > layers.last())
-                    .mapToInt(LayerRange::count)
-                    .sum();
+        Runnable open = () -> {
             if (!isStored && host.fullDisks > 0) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
-            } else if (!loaded.contains(layers) && besides + layers.count() > host.spec.layers()) {
+            } else if (!loaded.contains(layers)
+                    && account(layers).longestContext(MemoryAccount.LEAST_CONTEXT) < MemoryAccount.LEAST_CONTEXT) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s memory is full", ErrorCode.MEMORY));
             } else {
                 loaded.add(layers);
                 host.stored.set(layers.first(), layers.last() + 1);
                 reply.accept(new UpkeepInput.Loaded(ticket));
             }
+        };
+        long size = sizes.stage(layers).weightsBytes();
+        if (loaded.contains(layers) || cluster.isPrepared) {
+            host.process().after(0, open);
+        } else if (!sizes.isReal()) {
+            host.process().after(cluster.random.nextInt(50, isStored ? 150 : 900), open);
+        } else if (!isStored && host.fullDisks == 0) {
+            cluster.transfers.fetch(
+                    host,
+                    layers,
+                    (bytes, seconds) ->
+                            progress.accept(new Command.ShardProgress(wish.shard(), bytes, size, seconds, null)),
+                    isWhole -> {
+                        if (isWhole) {
+                            open.run();
+                        } else {
+                            reply.accept(new UpkeepInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
+                        }
+                    });
+        } else if (host.number == 0 || !isStored) {
+            cold.add(layers); // The user's own file is mapped unread.
+            host.process().after(100, open);
+        } else {
+            busyFor(readNanos(layers), open); // A file of the store is checked first.
+        }
+    }
+
+    /** Another cut of the same layers takes no memory of its own. */
+    private MemoryAccount account(LayerRange layers) {
+        return new MemoryAccount(
+                host.hardware().memoryBytes(),
+                Stream.concat(
+                                Stream.of(layers),
+                                loaded.stream()
+                                        .filter(other ->
+                                                other.last() < layers.first() || other.first() > layers.last()))
+                        .map(sizes::stage)
+                        .toList());
+    }
+
+    private long readNanos(LayerRange layers) {
+        return (long)
+                (1e9 * sizes.stage(layers).weightsBytes() / host.hardware().disk());
+    }
+
+    private void busyFor(long nanos, Runnable then) {
+        long step = Math.min(nanos, 1_000_000_000);
+        host.process().at(host.process().nowNanos() + step, () -> {
+            cluster.worked();
+            if (nanos > step) {
+                busyFor(nanos - step, then);
+            } else {
+                then.run();
+            }
         });
     }
 
     void unload(LayerRange layers) {
         loaded.remove(layers);
+        cluster.transfers.cancel(host, layers);
         replicas.keySet().removeIf(replica -> replica.layers().equals(layers));
         drop(stage -> stage.task.layers().equals(layers), host + " has dropped layers " + layers);
     }
@@ -150,16 +219,19 @@ final class SimNode {
             model.shelf = replicas.getOrDefault(new Replica(task.pipeline(), task.layers(), sender), Map.of());
             model.shelf.forEach((session, cache) -> held.put(session, cache.size()));
         }
+        int positions = Math.max(
+                MemoryAccount.LEAST_CONTEXT,
+                account(task.layers()).longestContext(sizes.isReal() ? Integer.MAX_VALUE / 2 : TOY_POSITIONS));
         return new Result.TaskAccepted(
                 task.pipeline(),
                 task.stage(),
                 true,
-                PAGES,
+                Math.ceilDiv(positions, PageHashes.PAGE_POSITIONS),
                 fresh,
                 host.spec.order(),
                 0,
                 new Result.HeldCopies(held, 1),
-                0,
+                Math.min(positions, task.contextLength()),
                 0,
                 false,
                 !host.spec.older());
@@ -225,8 +297,19 @@ final class SimNode {
 
     private void compute(long pipeline, Epoch of, int number, int tokens, Frame frame) {
         with(pipeline, of, number, stage -> {
-            int micros = tokens == 0 ? 0 : stage.task.layers().count() * (MICROS_PER_LAYER + 50 * tokens);
-            inTurn(micros, () -> {
+            LayerRange layers = stage.task.layers();
+            long nanos = tokens == 0
+                    ? 0
+                    : sizes.stepNanos(host.hardware(), layers.count(), tokens)
+                            + (cold.remove(layers) ? readNanos(layers) : 0);
+            int micros = (int) Math.min(Integer.MAX_VALUE, nanos / 1000);
+            stage.unfinished++;
+            if (sizes.isReal() && !stage.reports) {
+                reportWork(stage);
+            }
+            inTurn(nanos, () -> {
+                stage.unfinished--;
+                cluster.worked();
                 stage.model.error = host.spec.lies() || cluster.isHelped(host)
                         ? 1
                         : host.spec.order().equals(Scenario.Host.USUAL_ORDER) ? 0 : 2;
@@ -240,16 +323,41 @@ final class SimNode {
         });
     }
 
+    private void reportWork(Running stage) {
+        stage.reports = true;
+        host.process().after(WORD_MILLIS, () -> {
+            stage.reports = false;
+            if (stage.unfinished > 0) {
+                cluster.worked();
+                tell(stage, new Frame.Computing(stage.task.pipeline(), stage.task.epoch()));
+                reportWork(stage);
+            }
+        });
+    }
+
     /** One thread computes, in the order of arrival. */
-    private void inTurn(int micros, Runnable work) {
-        busyUntilNanos = Math.max(busyUntilNanos, host.process().nowNanos()) + 1000L * micros;
+    private void inTurn(long nanos, Runnable work) {
+        busyUntilNanos = Math.max(busyUntilNanos, host.process().nowNanos()) + nanos;
         queued.add(work);
         host.process().at(busyUntilNanos, () -> queued.remove().run());
     }
 
     private void pass(Running stage, Frame frame) {
         SimHost to = cluster.host(Objects.requireNonNull(stage.task.next()).id());
-        Objects.requireNonNull(stage.next).send(_ -> to.node().take(frame));
+        End next = Objects.requireNonNull(stage.next);
+        if (!sizes.isReal()) {
+            next.send(_ -> to.node().take(frame));
+            return;
+        }
+        int tokens = frame instanceof Frame.Activation rows ? rows.head().tokenCount() : 0;
+        stage.sendsUntilNanos = Math.max(stage.sendsUntilNanos, host.process().nowNanos())
+                + cluster.transfers.rowsNanos(host, to, tokens);
+        stage.unsent.add(frame);
+        host.process().at(stage.sendsUntilNanos, () -> {
+            Frame first = stage.unsent.remove();
+            cluster.worked();
+            next.send(_ -> to.node().take(first));
+        });
     }
 
     private void replicate(Running stage, @Nullable Contact spare) {
@@ -267,7 +375,7 @@ final class SimNode {
         var replica = new Replica(stage.task.pipeline(), stage.task.layers(), host.id);
         Map<Long, List<Long>> copy = stage.model.copy();
         stream.send(_ -> to.node().replicas.put(replica, copy));
-        host.process().after(1500, () -> {
+        host.process().after(Math.max(1500, sizes.answerMillis() / 4), () -> {
             if (!stream.isClosed()) {
                 replicate(stage, to, stream);
             }

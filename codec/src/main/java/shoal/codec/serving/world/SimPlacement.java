@@ -17,6 +17,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.Succession;
@@ -178,7 +179,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 transfer(
                         load.ticket(),
                         cluster.host(load.node()),
-                        (node, reply) -> node.load(load.ticket(), load.layers(), reply));
+                        (node, reply) -> node.load(load, progress -> tell(node.host, progress), reply));
             case UpkeepEffect.Unload(long ticket, NodeId id, LayerRange layers) ->
                 transfer(ticket, cluster.host(id), (node, reply) -> {
                     node.unload(layers);
@@ -207,7 +208,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                             .filter(node -> !isLost(cluster.host(node.id()))
                                     && coordinator.state.succession().mayUse(node.id()))
                             .toList();
-                    feed(planning.apply(new SimPlanner(cluster.parts, host.id, working)));
+                    feed(planning.apply(new SimPlanner(host, coordinator.state.neededContext(), working)));
                 });
     }
 
@@ -222,6 +223,14 @@ final class SimPlacement implements SimHeartbeat.Listener {
                         result == null
                                 ? new UpkeepInput.NotLoaded(ticket, node + " has not answered", ErrorCode.LOST)
                                 : result));
+    }
+
+    /** Runs at the node. */
+    private void tell(SimHost node, Command.ShardProgress progress) {
+        End news = cluster.streams.open(node, host);
+        news.send(_ ->
+                host.coordinator().feed(new CoordinatorInput.Placement(new UpkeepInput.Fetching(node.id, progress))));
+        news.close();
     }
 
     /** Runs at the node, which tells all coordinators what it has loaded. */

@@ -6,10 +6,12 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.CutCosts;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.ModelParts;
@@ -20,33 +22,37 @@ import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 
-/** Answers a coordinator's wishes for a plan with the real planner, for nodes of one speed on one network. */
+/** Answers a coordinator's wishes for a plan with the real planner and the real account of memory, for nodes on one network. */
 final class SimPlanner {
-    static final long LAYER_BYTES = 100;
+    /** What a search for many unlike nodes takes at worst. */
+    private static final long SEARCH_NANOS = 4_000_000_000L;
 
+    private final SimHost coordinator;
+    private final Sizes sizes;
     private final ModelParts parts;
-    private final NodeId coordinator;
+    private final int neededContext;
     private final List<Member> nodes;
 
-    SimPlanner(ModelParts parts, NodeId coordinator, List<Member> nodes) {
-        this.parts = parts;
+    SimPlanner(SimHost coordinator, int neededContext, List<Member> nodes) {
         this.coordinator = coordinator;
+        this.neededContext = neededContext;
         this.nodes = nodes;
+        sizes = coordinator.cluster.sizes;
+        parts = coordinator.cluster.parts;
     }
 
     UpkeepInput plan(UpkeepEffect.Plan wish) {
         String refusal = "";
         for (NodeId without : Arrays.asList(wish.suspect(), null)) {
-            for (List<LayerRange> ranges :
-                    wish.keep() ? List.of(wish.cut(), parts.ranges()) : List.of(parts.ranges())) {
-                try {
-                    return planned(
-                            wish.ticket(),
-                            ranges,
-                            PlacementPlanner.place(question(ranges, wish.sequences(), wish.keep(), without)));
-                } catch (PlacementPlanner.NoPlacementException tooFew) {
-                    refusal = String.valueOf(tooFew.getMessage());
-                }
+            try {
+                Fitting.Fit fit = Fitting.dense(
+                                (wish.keep() ? Stream.of(wish.cut(), parts.ranges()) : Stream.of(parts.ranges()))
+                                        .map(ranges -> cut(ranges, wish.sequences(), wish.keep(), without))
+                                        .toList())
+                        .place();
+                return planned(wish.ticket(), fit, fit.plan());
+            } catch (PlacementPlanner.NoPlacementException tooFew) {
+                refusal = String.valueOf(tooFew.getMessage());
             }
         }
         return new UpkeepInput.NotPlanned(wish.ticket(), refusal, true);
@@ -62,15 +68,12 @@ final class SimPlanner {
         if (!nodes.stream().map(Member::id).toList().containsAll(wish.way().nodes())) {
             return new UpkeepInput.NotPlanned(wish.ticket(), "a node of the pipeline has not answered", false);
         }
-        PlacementPlanner.Question question = question(parts.ranges(), wish.sequences(), false, null);
-        return planned(
-                wish.ticket(),
-                parts.ranges(),
-                Moving.choose(question, PlacementPlanner.place(question), new Placement(now)));
+        Fitting.Fit fit = Fitting.dense(List.of(cut(parts.ranges(), wish.sequences(), false, null)))
+                .place();
+        return planned(wish.ticket(), fit, Moving.choose(fit.cut().question(), fit.plan(), new Placement(now)));
     }
 
-    private PlacementPlanner.Question question(
-            List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without) {
+    private Fitting.Cut cut(List<LayerRange> ranges, int sequences, boolean keep, @Nullable NodeId without) {
         List<PlacementPlanner.Candidate> candidates = nodes.stream()
                 .filter(node -> !node.id().equals(without))
                 .map(node -> new PlacementPlanner.Candidate(
@@ -82,26 +85,36 @@ final class SimPlanner {
                                 .boxed()
                                 .collect(Collectors.toSet()),
                         null,
-                        ranges.stream().map(range -> range.count() * 8_000_000L).toList(),
+                        ranges.stream()
+                                .map(range -> sizes.stepNanos(
+                                        coordinator.cluster.host(node.id()).hardware(), range.count(), 0))
+                                .toList(),
                         PlacementPlanner.Doubt.NONE))
                 .toList();
-        return new PlacementPlanner.Question(
-                ranges.stream().map(range -> range.count() * LAYER_BYTES).toList(),
-                candidates,
-                coordinator,
-                (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS,
-                sequences,
-                keep,
-                CutCosts.NONE,
-                parts.privacyOf(ranges));
+        List<Long> bytes =
+                ranges.stream().map(range -> sizes.stage(range).weightsBytes()).toList();
+        return new Fitting.Cut(
+                IntStream.range(0, ranges.size())
+                        .mapToObj(part -> new LayerWeights.Part(ranges.get(part), bytes.get(part), bytes.get(part)))
+                        .toList(),
+                new PlacementPlanner.Question(
+                        bytes,
+                        candidates,
+                        coordinator.id,
+                        (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS,
+                        sequences,
+                        keep,
+                        sizes.costs(ranges, neededContext),
+                        parts.privacyOf(ranges)));
     }
 
-    private UpkeepInput planned(long ticket, List<LayerRange> ranges, @Nullable PlacementPlan plan) {
+    private UpkeepInput planned(long ticket, Fitting.Fit fit, @Nullable PlacementPlan plan) {
+        List<LayerRange> ranges = fit.cut().ranges();
         var cut = new ArrayList<LayerRange>();
         var computing = new ArrayList<NodeId>();
         for (PlacementPlan.Run run : plan == null ? List.<PlacementPlan.Run>of() : plan.runs()) {
             List<LayerRange> own = ranges.subList(run.firstPart(), run.lastPart() + 1);
-            for (LayerRange layers : ranges == parts.ranges()
+            for (LayerRange layers : ranges.equals(parts.ranges())
                     ? List.of(
                             new LayerRange(own.getFirst().first(), own.getLast().last()))
                     : own) {
@@ -109,6 +122,6 @@ final class SimPlanner {
                 computing.add(run.node());
             }
         }
-        return new UpkeepInput.Planned(ticket, cut, computing, 0);
+        return new UpkeepInput.Planned(ticket, cut, computing, sizes.isReal() ? SEARCH_NANOS : 0, fit.context());
     }
 }

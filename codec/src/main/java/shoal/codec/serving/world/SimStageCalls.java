@@ -89,7 +89,7 @@ final class SimStageCalls {
                 answer.size() + (ends ? 1 : 0),
                 Set.of(HashModel.END),
                 wish.sampling(),
-                Scenario.LAYERS);
+                cluster.sizes.layers());
         if (right.equals(answer) || !cluster.scenario.isExact()) {
             List<@Nullable SignedClaim> none =
                     Collections.nCopies(wish.pipeline().hops().size(), null);

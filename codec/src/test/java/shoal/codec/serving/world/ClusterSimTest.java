@@ -32,10 +32,20 @@ class ClusterSimTest {
         assertHolds(seed);
     }
 
+    @ParameterizedTest
+    @SeedSource(value = 30, quick = 3)
+    void everyPromiseHoldsAtRealSize(long seed) {
+        assertHolds(Cluster.runAtRealSize(seed), " --real-size");
+    }
+
     private static void assertHolds(long seed) {
-        Cluster.Outcome outcome = Cluster.run(seed);
+        assertHolds(Cluster.run(seed), "");
+    }
+
+    private static void assertHolds(Cluster.Outcome outcome, String option) {
         assertNull(
                 outcome.violation(),
-                () -> String.join("\n", outcome.story()) + "\n./shoal bench cluster --seeds 1 --seed " + seed);
+                () -> String.join("\n", outcome.story()) + "\n./shoal bench cluster --seeds 1 --seed " + outcome.seed()
+                        + option);
     }
 }
