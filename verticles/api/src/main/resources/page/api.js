@@ -97,9 +97,10 @@ export function repeat(millis, look) {
  * @param {string} path
  * @param {AbortSignal} [signal]
  * @param {object} [body]
+ * @param {(text: string) => void} [onComment] gets the comments that say what the stream waits for
  * @returns {AsyncGenerator<unknown>}
  */
-export async function* events(path, signal, body) {
+export async function* events(path, signal, body, onComment) {
   const response = await ask(path, signal, body);
   if (!response.body) return;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -107,7 +108,9 @@ export async function* events(path, signal, body) {
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
     const lines = (rest + chunk.value).split("\n");
     rest = lines.pop() ?? "";
-    for (const line of lines.filter((each) => /^(data: )?\{/.test(each))) {
+    for (const line of lines) {
+      if (line.startsWith(": ") && line !== ": keep-alive") onComment?.(line.slice(2));
+      if (!/^(data: )?\{/.test(line)) continue;
       const data = JSON.parse(line.slice(line.indexOf("{")));
       if (data.error) throw new Refusal(data.error);
       yield data;

@@ -6,7 +6,7 @@ import { button, byId, copyButton, element, update } from "./dom.js";
 import { sentence } from "./format.js";
 import { showGauge } from "./gauge.js";
 import { markdown } from "./markdown.js";
-import { sees, write } from "./reply.js";
+import { awaited, sees, write } from "./reply.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"
@@ -209,7 +209,9 @@ export class Chat {
       new Text(message.thought),
     ]);
     update(answer, markdown(message.content));
-    const waiting = message.content || message.thought ? "" : whyWaiting(this.#settings()?.model);
+    const unbegun = message.content || message.thought ? "" : whyWaiting(this.#settings()?.model);
+    const paused = awaited.get(message);
+    const waiting = paused && !this.#settings()?.model.reason ? sentence(paused) : unbegun;
     footer.replaceChildren(...(busy ? [element("small", {}, waiting)] : this.#footer(message, last, edit)));
   }
 

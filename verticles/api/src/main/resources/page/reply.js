@@ -12,11 +12,18 @@ import { generateByPeers } from "./tab.js";
  * @typedef {{model: Model, system: string, temperature?: number}} Settings
  * @typedef {{stages: {node: string}[], recoveries: number, first_token_ms: number, total_ms: number}} Run
  * @typedef {{text?: string, delta?: {content?: string, reasoning_content?: string}, finish_reason?: string}} Choice
- * @typedef {{choices: Choice[], shoal?: Run, usage?: {completion_tokens: number, total_tokens: number}}} Chunk
+ * @typedef {{code: string, message: string}} Warning
+ * @typedef {{choices: Choice[], warnings?: Warning[], shoal?: Run, usage?: {completion_tokens: number, total_tokens: number}}} Chunk
  */
 
 const FULL = "This conversation fills the model's context. Start a new chat, or send a shorter message.";
 const BROKEN = "The connection to the coordinator broke. Continue once it runs again.";
+
+/**
+ * What each running reply waits for. It is not kept with the conversation.
+ * @type {WeakMap<Message, string>}
+ */
+export const awaited = new WeakMap();
 
 /** @param {Model} model every one with a chat template takes tools */
 export const chats = (model) => model.capabilities.includes("tools") || !model.meta;
@@ -78,19 +85,29 @@ async function byHttp(history, reply, settings, signal, onGrowth) {
   };
   /** @type {Run | undefined} */
   let run;
-  for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body)) {
+  /** @type {string | undefined} */
+  let shortContext;
+  /** @param {string} what */
+  const awaits = (what) => {
+    awaited.set(reply, what);
+    onGrowth();
+  };
+  for await (const event of events(chats(model) ? "v1/chat/completions" : "v1/completions", signal, body, awaits)) {
+    awaited.delete(reply);
     const {
       choices: [choice],
       shoal,
       usage,
+      warnings,
     } = /** @type {Chunk} */ (event);
     reply.content += choice?.delta?.content ?? choice?.text ?? "";
     reply.thought = (reply.thought ?? "") + (choice?.delta?.reasoning_content ?? "");
     if (choice?.finish_reason) reply.complete = true;
     if (choice?.finish_reason === "length") reply.error = FULL;
     run ??= shoal;
+    shortContext ??= warnings?.find(({ code }) => code === "short_context")?.message;
     if (usage) reply.tokens = usage.total_tokens;
-    if (run && usage) reply.note = describe(run, usage.completion_tokens);
+    if (run && usage) reply.note = dotted(describe(run, usage.completion_tokens), shortContext ?? "");
     onGrowth();
   }
 }

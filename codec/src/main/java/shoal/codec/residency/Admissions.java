@@ -15,7 +15,7 @@ import shoal.codec.base.NodeId;
 /** The requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
 final class Admissions {
     /** A coordinator that has just started may miss a node for a moment, which is no reason to fail. */
-    private static final long PATIENCE_NANOS = Duration.ofSeconds(4).toNanos();
+    private static final long PATIENCE_NANOS = Duration.ofSeconds(3).toNanos();
 
     /** The next steward has noticed the loss of the last one by then. */
     private static final long TAKE_OVER_NANOS = Duration.ofSeconds(10).toNanos();
@@ -183,8 +183,10 @@ final class Admissions {
         Runner runner = swarm.foremost(load);
         boolean mayGetRoom = runner.state() == Runner.State.LACKS_ROOM
                 && plan.keySet().stream().anyMatch(other -> !other.equals(load.file()) && !swarm.isPinned(other));
+        // Once a coordinator takes no requests, they wait here for its load, and are told how far that is.
         if (mayGetRoom
                 || runner.replica()
+                || runner.state() == Runner.State.LOADING && !runner.why().isEmpty()
                 || swarm.runners(load).values().stream().allMatch(each -> each.state() == Runner.State.STARTING)) {
             proven.remove(load.file());
         } else if (isServed(load, swarm)) {
@@ -230,11 +232,12 @@ final class Admissions {
             return name + " is leaving the memory, and is loaded again in its turn";
         }
         Runner.State state = load == null ? null : swarm.foremost(load).state();
+        String why = load == null ? "" : swarm.foremost(load).why();
         if (state == Runner.State.STUCK || state == Runner.State.NOT_FOUND) {
-            return name + " cannot be loaded at present; shoal status says why";
+            return name + " cannot be loaded at present" + (why.isEmpty() ? "; shoal status says why" : ": " + why);
         }
         if (state != null && state != Runner.State.LACKS_ROOM || plan.isEmpty()) {
-            return name + " is loading";
+            return name + " is loading" + (why.isEmpty() ? "" : ": " + why);
         }
         String busy = plan.values().stream()
                 .filter(other -> other.leaving() && swarm.isBusy(other.file()))

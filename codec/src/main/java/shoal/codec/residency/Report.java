@@ -84,6 +84,10 @@ public record Report(
             put(out, runner.candidates(), id -> putId(out, id));
         });
         put(out, held, out::putText);
+        put(
+                out,
+                runners.entrySet(),
+                each -> out.putText(each.getKey()).putText(each.getValue().why()));
         return new Frame.Residency(out.asBuffer());
     }
 
@@ -98,7 +102,8 @@ public record Report(
 
     /** Bytes after the known fields are left to later versions. @throws MalformedException if it is none */
     public static Report of(Frame.Residency frame) {
-        return new Decoder(new ByteCursor(frame.report().duplicate())).report();
+        var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
+        return decoder.withWords(decoder.report());
     }
 
     private record Decoder(ByteCursor in) {
@@ -130,6 +135,22 @@ public record Report(
                                     list(this::id),
                                     list(this::id))),
                     Set.copyOf(list(this::text)));
+        }
+
+        /** An older machine's report ends before what its coordinators say. */
+        Report withWords(Report report) {
+            Map<String, String> words = in.remaining() == 0 ? Map.of() : map(this::text, this::text);
+            var runners = new HashMap<>(report.runners);
+            runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, "")));
+            return new Report(
+                    report.boot,
+                    report.serial,
+                    report.steward,
+                    report.memoryBytes,
+                    report.plan,
+                    report.demands,
+                    runners,
+                    report.held);
         }
 
         private <T> List<T> list(Supplier<T> one) {

@@ -2,6 +2,7 @@ package shoal.codec.residency;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
@@ -13,6 +14,7 @@ import shoal.codec.base.NodeId;
  * @param busy whether it has requests, from whichever client
  * @param nodes those that compute its pipeline
  * @param candidates the nodes that could each become a replica, the best first
+ * @param why what a load waits for, or why it cannot go on, as a sentence without a full stop; empty if it says nothing
  */
 public record Runner(
         State state,
@@ -21,7 +23,10 @@ public record Runner(
         boolean replica,
         boolean busy,
         List<NodeId> nodes,
-        List<NodeId> candidates) {
+        List<NodeId> candidates,
+        String why) {
+    private static final int MAX_WHY_CHARACTERS = 300;
+
     public static final Runner STARTING = new Runner(State.STARTING, null, null, false, false, List.of(), List.of());
 
     /** The one that says most about the model comes first. A state's place is its number on the wire. */
@@ -45,5 +50,21 @@ public record Runner(
     public Runner {
         nodes = List.copyOf(nodes);
         candidates = List.copyOf(candidates);
+        why = Bounds.abridge(why, MAX_WHY_CHARACTERS);
+    }
+
+    public Runner(
+            State state,
+            @Nullable Hash256 weights,
+            @Nullable NodeId leader,
+            boolean replica,
+            boolean busy,
+            List<NodeId> nodes,
+            List<NodeId> candidates) {
+        this(state, weights, leader, replica, busy, nodes, candidates, "");
+    }
+
+    Runner saying(String words) {
+        return new Runner(state, weights, leader, replica, busy, nodes, candidates, words);
     }
 }

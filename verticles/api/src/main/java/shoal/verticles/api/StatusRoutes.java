@@ -92,7 +92,7 @@ record StatusRoutes(
         ObjectNode json = Replies.object()
                 .put("name", model.map(SwarmModel::name).orElse(state.file()))
                 .put("state", state.phase().name().toLowerCase(Locale.ROOT))
-                .put("reason", state.reason())
+                .put("reason", models.spell(state.reason()))
                 .put(
                         "size",
                         model.map(SwarmModel::facts)

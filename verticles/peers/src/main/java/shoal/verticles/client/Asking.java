@@ -50,6 +50,8 @@ final class Asking {
     /** A silent coordinator is asked at this interval what it waits for. */
     private static final long WHY_MILLIS = 500;
 
+    private static final long AWAITED_NANOS = Duration.ofSeconds(20).toNanos();
+
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -84,6 +86,7 @@ final class Asking {
     private boolean hasWoken;
     private boolean wantsReceipt;
     private String waitingReason = "";
+    private long spokeNanos = System.nanoTime();
 
     Asking(
             Vertx vertx,
@@ -239,6 +242,15 @@ final class Asking {
         return Objects.requireNonNull(coordinators.get(coordinator)).get();
     }
 
+    /** Says now and then what a long failover waits for. */
+    private void tellAwaited(Frame.OnDuty told) {
+        boolean recovers = told.duty() == Duty.RECOVERING || told.duty() == Duty.TAKING_OVER;
+        if (recovers && waitingReason.isEmpty() && System.nanoTime() - spokeNanos >= AWAITED_NANOS) {
+            spokeNanos = System.nanoTime();
+            LOG.warn("{}", told.reason());
+        }
+    }
+
     private static Future<Frame.OnDuty> duty(PeerConnection peer) {
         return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), TIMEOUT).map(Frame.OnDuty.class::cast);
     }
@@ -247,6 +259,7 @@ final class Asking {
     private Future<Input<Frame>> ask(PeerConnection peer) {
         if (peer.has(Feature.TAKEOVER)) {
             return duty(peer)
+                    .onSuccess(this::tellAwaited)
                     .map(told -> new Input.Replied<>(
                             peer.id(),
                             (model == null ? !pieces.isEmpty() : model.equals(told.model())) ? told.duty() : null,
@@ -274,6 +287,7 @@ final class Asking {
                                 .onComplete(_ -> dialling.remove(address))
                                 .onSuccess(peer -> feed(new Input.Known<>(List.of(peer.id())))));
             case Effect.Deliver<Frame>(Frame frame) -> {
+                spokeNanos = System.nanoTime();
                 var piece = (Frame.GeneratedToken) frame;
                 pieces.add(piece);
                 heardNanos = System.nanoTime();

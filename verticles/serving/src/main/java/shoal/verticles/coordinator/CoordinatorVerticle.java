@@ -295,7 +295,9 @@ public final class CoordinatorVerticle extends VerticleBase {
     private void tellContext() {
         Model model = driver.knownModel();
         int context = driver.contextLength(profile);
-        if (context
+        if (context != toldContext && !driver.shortContext(profile).isEmpty()) {
+            LOG.warn("{}: {}", model.name(), driver.shortContext(profile));
+        } else if (context
                 < Math.min(toldContext, model.contextLength(profile.compute().contextLength()))) {
             LOG.info(
                     "the nodes hold a context of {} tokens of the model's {}; more nodes, or their compute.memoryBytes and compute.contextLength, raise it",

@@ -54,6 +54,7 @@ final class Tenancy {
     private Set<NodeId> barred = Set.of();
     private Runner told = Runner.STARTING;
     private boolean lean;
+    private boolean hasMet;
     private boolean notFound;
     private boolean isDue;
     private boolean ended;
@@ -80,6 +81,7 @@ final class Tenancy {
         return Future.join(task.machines().stream()
                         .map(id -> members.ask(id, "answers in the swarm"))
                         .toList())
+                .andThen(_ -> hasMet = true)
                 .timeout(MEETING_MILLIS, TimeUnit.MILLISECONDS)
                 .otherwiseEmpty();
     }
@@ -220,14 +222,20 @@ final class Tenancy {
                         .toList()
                 : List.of();
         boolean busy = state.requestCount() > 0;
+        Runner.State now = stateOf(state);
         return new Runner(
-                stateOf(state),
+                now,
                 driver.knownModel().manifest().modelRoot(),
                 state.succession().leader(),
                 task.replica(),
                 busy,
                 nodes,
-                busy && !nodes.isEmpty() ? candidates(nodes) : List.of());
+                busy && !nodes.isEmpty() ? candidates(nodes) : List.of(),
+                now == Runner.State.LOADING
+                        ? state.upkeep().awaited()
+                        : now == Runner.State.STUCK
+                                ? state.upkeep().whyNotReady().replaceFirst("\\.$", "")
+                                : "");
     }
 
     private Runner.State stateOf(Coordinator state) {
@@ -237,7 +245,8 @@ final class Tenancy {
         if (state.upkeep().lacksMemory() && !task.replica() && upkeep.fitsAlone()) {
             return Runner.State.LACKS_ROOM;
         }
-        if (state.upkeep().isStuck()) {
+        // A machine that is slow to answer may have the memory that is missing.
+        if (state.upkeep().isStuck() && hasMet) {
             return Runner.State.STUCK;
         }
         return state.accepting() != null ? Runner.State.READY : Runner.State.LOADING;

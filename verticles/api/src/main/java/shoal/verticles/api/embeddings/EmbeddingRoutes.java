@@ -95,16 +95,21 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodies bodies, ApiMetrics 
             throw ApiException.refused("the client has left");
         }
         Promise<Local.Embedded> result = Promise.promise();
-        OwnedAnswer answer = models.own(request, model, call.request(), news -> {
-            switch (news) {
-                case Local.Embedded vectors -> result.tryComplete(vectors);
-                case Local.PromptTooLong overflow ->
-                    result.tryFail(ApiException.tooLong(call.field(), overflow, false));
-                case Local.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
-                case Local.GenerationNews.Broken broken -> result.tryFail(explain(broken));
-                default -> {}
-            }
-        });
+        OwnedAnswer answer = models.own(
+                request,
+                model,
+                call.request(),
+                news -> {
+                    switch (news) {
+                        case Local.Embedded vectors -> result.tryComplete(vectors);
+                        case Local.PromptTooLong overflow ->
+                            result.tryFail(ApiException.tooLong(call.field(), overflow, false));
+                        case Local.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
+                        case Local.GenerationNews.Broken broken -> result.tryFail(explain(broken));
+                        default -> {}
+                    }
+                },
+                _ -> {});
         request.response().closeHandler(_ -> {
             answer.cancel();
             result.tryFail(ApiException.refused("the client has left"));

@@ -58,6 +58,9 @@ final class Run {
     /** Why no answer can go on until a node joins; else empty. */
     private String waitingReason = "";
 
+    /** What the stream was last told to wait for, while machines take over. */
+    private String awaited = "";
+
     private boolean hasSent;
     private boolean over;
 
@@ -98,7 +101,12 @@ final class Run {
             started.complete();
         } else {
             generations.add(shared.models()
-                    .own(request, model, wanted.start(index, clients.apply(index)), news -> heard(index, news)));
+                    .own(
+                            request,
+                            model,
+                            wanted.start(index, clients.apply(index)),
+                            news -> heard(index, news),
+                            this::awaits));
         }
     }
 
@@ -154,6 +162,13 @@ final class Run {
         }
     }
 
+    private void awaits(String what) {
+        if (!over && waitingReason.isEmpty() && !what.equals(awaited) && form.framing() != Framing.JSON_LINES) {
+            awaited = what;
+            log.comment(what);
+        }
+    }
+
     private void waits(String reason) {
         // Only a comment can say why an answer waits.
         if (!reason.isEmpty() && answer == null && (!streamed || form.framing() == Framing.JSON_LINES)) {
@@ -176,8 +191,9 @@ final class Run {
                 switch (code) {
                     case BUSY -> ApiException.of(429, "rate_limit_exceeded", why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
-                    case NOT_READY -> ApiException.notReady(why);
-                    default -> ApiException.of(502, "server_error", why);
+                    case NOT_READY -> ApiException.notReady(shared.models().spell(why));
+                    default ->
+                        ApiException.of(502, "server_error", shared.models().spell(why));
                 };
             default -> ApiException.of(502, "server_error", "the coordinator has answered another question");
         };
@@ -188,7 +204,7 @@ final class Run {
             return;
         }
         if (news instanceof Local.Waiting waiting) {
-            waits(waiting.reason());
+            waits(shared.models().spell(waiting.reason()));
         } else if (news instanceof Local.GenerationAccepted accepted) {
             accepted.warnings().forEach(warnings::add);
             choices.add(new Choice(index, generation(index), accepted));

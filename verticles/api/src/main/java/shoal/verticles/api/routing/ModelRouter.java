@@ -136,9 +136,18 @@ public final class ModelRouter {
         return handler(route, meansOwn, true);
     }
 
-    /** Runs a job of a request that came by {@link #owning}, or with no request on this process's coordinator. */
-    public OwnedAnswer own(@Nullable RoutingContext request, ModelCard model, Local.Job job, Consumer<Local> client) {
-        var answer = new OwnedAnswer(proxy, own, model, job, client);
+    /**
+     * Runs a job of a request that came by {@link #owning}, or with no request on this process's coordinator.
+     *
+     * @param awaited is told now and then what a silent answer waits for, in machines' names
+     */
+    public OwnedAnswer own(
+            @Nullable RoutingContext request,
+            ModelCard model,
+            Local.Job job,
+            Consumer<Local> client,
+            Consumer<String> awaited) {
+        var answer = new OwnedAnswer(proxy, own, model, job, client, why -> awaited.accept(spell(why)));
         answer.begin(request == null ? proxy.own() : request.get(FIRST, proxy.own()));
         return answer;
     }
@@ -175,7 +184,7 @@ public final class ModelRouter {
         return choose(request, name, meansOwn)
                 .compose(model -> stored(model.file()).isEmpty()
                         ? Future.succeededFuture(model)
-                        : demand.acquire(request, body, model).compose(replica -> {
+                        : demand.acquire(request, body, model, this::spell).compose(replica -> {
                             everStored.add(model.file());
                             replica.ifPresent(id -> request.put(REPLICA, id));
                             return loaded(model);
@@ -642,7 +651,7 @@ public final class ModelRouter {
                                                 .filter(state -> (file.isEmpty()
                                                                 || state.file().equals(file))
                                                         && !state.reason().isEmpty())
-                                                .map(state -> state.reason() + ".")
+                                                .map(state -> spell(state.reason()) + ".")
                                                 .findFirst()
                                                 .orElse(
                                                         stored().isEmpty()

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import shoal.codec.base.NodeId;
 import shoal.codec.residency.Affinity;
 import shoal.codec.residency.ResidencyEffect;
@@ -38,7 +39,12 @@ public final class OnDemand {
 
     private static final class Waiter {
         final Promise<Optional<NodeId>> admitted = Promise.promise();
+        final UnaryOperator<String> spell;
         String why = "";
+
+        Waiter(UnaryOperator<String> spell) {
+            this.spell = spell;
+        }
     }
 
     /**
@@ -63,10 +69,11 @@ public final class OnDemand {
     }
 
     /** Completes with the replica to ask, if there is a choice; never, if the client leaves before. */
-    Future<Optional<NodeId>> acquire(RoutingContext request, ObjectNode body, ModelCard model) {
+    Future<Optional<NodeId>> acquire(
+            RoutingContext request, ObjectNode body, ModelCard model, UnaryOperator<String> spell) {
         var wish =
                 new ResidencyInput.Acquire(++requests, model.file(), KeepAliveField.millis(body), conversation(body));
-        var waiter = new Waiter();
+        var waiter = new Waiter(spell);
         if (request.response().closed()) {
             return waiter.admitted.future();
         }
@@ -105,7 +112,7 @@ public final class OnDemand {
     private void heard(ResidencyEffect news) {
         if (news instanceof ResidencyEffect.Wait(long request, String why)
                 && waiting.get(request) instanceof Waiter waiter) {
-            waiter.why = why;
+            waiter.why = waiter.spell.apply(why);
         } else if (news instanceof ResidencyEffect.Admit(long request, NodeId at)
                 && waiting.remove(request) instanceof Waiter waiter) {
             waiter.admitted.complete(Optional.ofNullable(at));

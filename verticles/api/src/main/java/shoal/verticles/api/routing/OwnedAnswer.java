@@ -1,5 +1,6 @@
 package shoal.verticles.api.routing;
 
+import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -7,18 +8,24 @@ import shoal.codec.base.NodeId;
 import shoal.codec.serving.AnswerOwner;
 import shoal.codec.serving.AnswerOwner.Effect;
 import shoal.codec.serving.AnswerOwner.Input;
+import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.verticles.bus.AnswerClock;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.MachineDriver;
 
 /** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
 public final class OwnedAnswer {
+    /** A pause that is shorter needs no explanation, and a longer one needs none more often. */
+    private static final long WORD_NANOS = Duration.ofSeconds(2).toNanos();
+
     private final ProxyClient proxy;
     private final OwnCoordinator own;
     private final ModelCard model;
     private final Local.Job job;
     private final Consumer<Local> client;
+    private final Consumer<String> awaited;
     private final AnswerClock clock = new AnswerClock(System.nanoTime());
     private final AnswerOwner<Local> owner = new AnswerOwner<>();
     private final MachineDriver<Input<Local>, Effect<Local>> driver;
@@ -27,9 +34,17 @@ public final class OwnedAnswer {
     private boolean hasMoved;
     private boolean cancelled;
     private int tokens;
+    private long spokeNanos = System.nanoTime();
 
     /** @param client gets the first admission, then the news, each token once; at any time, why the swarm waits */
-    OwnedAnswer(ProxyClient proxy, OwnCoordinator own, ModelCard model, Local.Job job, Consumer<Local> client) {
+    OwnedAnswer(
+            ProxyClient proxy,
+            OwnCoordinator own,
+            ModelCard model,
+            Local.Job job,
+            Consumer<Local> client,
+            Consumer<String> awaited) {
+        this.awaited = awaited;
         this.proxy = proxy;
         this.own = own;
         this.model = model;
@@ -75,11 +90,12 @@ public final class OwnedAnswer {
                                                 && reply.model()
                                                         .toHex()
                                                         .equals(model.facts().digest())
-                                        ? new Input.Replied<>(coordinator, reply.duty(), reply.reason())
+                                        ? replied(coordinator, reply)
                                         : new Input.Replied<>(coordinator, null, "")));
             case Effect.Discover<Local>() -> proxy.discover().onSuccess(known -> driver.feed(new Input.Known<>(known)));
             case Effect.Deliver<Local>(Local piece) -> {
                 clock.token();
+                spokeNanos = System.nanoTime();
                 client.accept(piece);
             }
             case Effect.End<Local>(Local last) ->
@@ -87,6 +103,15 @@ public final class OwnedAnswer {
             case Effect.Fail<Local>(String why) ->
                 end(new Local.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
         }
+    }
+
+    private Input<Local> replied(NodeId coordinator, Frame.OnDuty reply) {
+        boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
+        if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
+            spokeNanos = System.nanoTime();
+            awaited.accept(reply.reason());
+        }
+        return new Input.Replied<>(coordinator, reply.duty(), reply.reason());
     }
 
     private void end(Local last) {

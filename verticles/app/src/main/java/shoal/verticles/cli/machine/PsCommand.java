@@ -2,6 +2,7 @@ package shoal.verticles.cli.machine;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import shoal.codec.base.ByteSize;
@@ -37,7 +38,8 @@ public final class PsCommand extends ModelsCommand {
                                             state(model))))
                     .toList()));
             all.valueStream()
-                    .filter(model -> model.path("state").asString().equals("waiting"))
+                    .filter(model -> Set.of("waiting", "loading")
+                            .contains(model.path("state").asString()))
                     .forEach(model -> System.out.println(TerminalSize.now()
                             .wrap(ErrorLine.printable(model.path("reason").asString() + "."))));
         }

@@ -90,6 +90,12 @@ public record SwarmPage(URI base, @Nullable Path keyFile) {
      */
     public void stream(String route, ObjectNode body, Consumer<JsonNode> chunks)
             throws IOException, InterruptedException {
+        stream(route, body, chunks, _ -> {});
+    }
+
+    /** @param awaited gets the stream's comments on what it waits for */
+    public void stream(String route, ObjectNode body, Consumer<JsonNode> chunks, Consumer<String> awaited)
+            throws IOException, InterruptedException {
         send(route, posting(body.put("stream", true)), answer -> {
             var lines = new BufferedReader(new InputStreamReader(answer, StandardCharsets.UTF_8));
             for (String line = next(lines); !line.equals("data: [DONE]"); line = next(lines)) {
@@ -99,6 +105,8 @@ public record SwarmPage(URI base, @Nullable Path keyFile) {
                         throw refusal(chunk, 200);
                     }
                     chunks.accept(chunk);
+                } else if (line.startsWith(": ") && !line.equals(": keep-alive")) {
+                    awaited.accept(line.substring(": ".length()));
                 }
             }
             return true;

@@ -2,19 +2,25 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.StatusLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmPage;
 
-/** Says why a request waits for its model: on a terminal in a line that goes again, and else on standard error. */
+/** Says why a request waits, for its model or in mid-answer: on a terminal in a line that goes again, and else on standard error. */
 final class LoadNotice implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(700);
+
+    /** A log gets a line when the wait begins, and then no more often than this. */
+    private static final Duration LOG_INTERVAL = Duration.ofSeconds(20);
 
     private final Thread asking;
     private @Nullable StatusLine line;
     private String said = "";
+    private long loggedNanos = System.nanoTime() - LOG_INTERVAL.toNanos();
+    private boolean isInLine;
     private volatile boolean ended;
 
     LoadNotice(SwarmPage page, String model) {
@@ -25,35 +31,66 @@ final class LoadNotice implements AutoCloseable {
         try {
             while (!ended) {
                 Thread.sleep(INTERVAL);
-                show(page.get("loads")
-                        .path("models")
-                        .valueStream()
-                        .filter(each -> each.path("name").asString().equals(model))
-                        .map(each -> each.path("reason").asString())
-                        .findFirst()
-                        .orElse(""));
+                loads(
+                        model,
+                        page.get("loads")
+                                .path("models")
+                                .valueStream()
+                                .filter(each -> each.path("name").asString().equals(model))
+                                .map(each -> each.path("reason").asString())
+                                .findFirst()
+                                .orElse(""));
             }
         } catch (IOException | InterruptedException over) {
             end(); // A role has no such route, and any other failure is the request's to report.
         }
     }
 
-    private synchronized void show(String reason) {
-        if (ended || reason.equals(said)) {
+    /** The line has no room for the model's name, which the user has just typed. */
+    private synchronized void loads(String model, String reason) {
+        if (!ended) {
+            show(
+                    TerminalSize.isTerminal()
+                            ? reason.replaceFirst("^" + Pattern.quote(model) + " is loading: ", "")
+                            : reason);
+        }
+    }
+
+    /** Shows what an answer that has begun waits for. */
+    synchronized void awaits(String reason) {
+        if (ended) {
+            if (isInLine && TerminalSize.isTerminal()) {
+                System.out.println();
+                isInLine = false;
+            }
+            show(reason);
+        }
+    }
+
+    private void show(String reason) {
+        if (reason.equals(said)) {
             return;
         }
         said = reason;
         if (TerminalSize.isTerminal()) {
             line = line == null ? new StatusLine() : line;
             line.show(reason);
-        } else if (!reason.isEmpty()) {
+        } else if (!reason.isEmpty() && System.nanoTime() - loggedNanos >= LOG_INTERVAL.toNanos()) {
+            loggedNanos = System.nanoTime();
             System.err.println("(" + ErrorLine.printable(reason) + ")");
         }
     }
 
+    /** The answer goes on, or has begun. */
     synchronized void end() {
         show("");
+        line = null;
         ended = true;
+    }
+
+    /** The terminal's line now has words of the answer, which a notice must not overwrite. */
+    synchronized void wrote() {
+        isInLine = true;
     }
 
     @Override

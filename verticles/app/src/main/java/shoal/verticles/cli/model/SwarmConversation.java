@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Output;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmPage;
 import shoal.verticles.image.ImageFile;
 import tools.jackson.databind.JsonNode;
@@ -32,6 +33,7 @@ final class SwarmConversation extends Conversation {
     private boolean failed;
     private boolean verbose;
     private long firstNanos;
+    private String toldContext = "";
 
     /** @param fields of each request */
     SwarmConversation(SwarmPage page, ObjectNode fields, PrintStream out, boolean json) {
@@ -119,12 +121,18 @@ final class SwarmConversation extends Conversation {
         long askedNanos = System.nanoTime();
         firstNanos = askedNanos;
         try (var notice = new LoadNotice(page, fields.path("model").asString())) {
-            page.stream("/v1/chat/completions", body, chunk -> {
-                notice.end();
-                if (take(chunk, reply, told) && firstNanos == askedNanos) {
-                    firstNanos = System.nanoTime();
-                }
-            });
+            page.stream(
+                    "/v1/chat/completions",
+                    body,
+                    chunk -> {
+                        notice.end();
+                        tellShortContext(chunk);
+                        if (take(chunk, reply, told)) {
+                            notice.wrote();
+                            firstNanos = firstNanos == askedNanos ? System.nanoTime() : firstNanos;
+                        }
+                    },
+                    notice::awaits);
         } catch (InterruptedException stopped) {
             told.put("stopped", "cancelled");
         } catch (IOException failure) {
@@ -143,6 +151,16 @@ final class SwarmConversation extends Conversation {
         }
         tell(told);
         return "cancelled".equals(told.get("stopped")) && reply.message().equals(ChatPrompt.message("assistant", ""));
+    }
+
+    private void tellShortContext(JsonNode chunk) {
+        for (JsonNode warning : chunk.path("warnings")) {
+            String message = warning.path("message").asString("");
+            if (warning.path("code").asString("").equals("short_context") && !message.equals(toldContext)) {
+                toldContext = message;
+                System.err.println(TerminalSize.now().wrap("(" + ErrorLine.printable(message) + ")"));
+            }
+        }
     }
 
     /** Returns whether the chunk had words. */

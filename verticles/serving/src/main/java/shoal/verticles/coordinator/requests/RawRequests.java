@@ -69,7 +69,9 @@ public record RawRequests(
 
     private Future<List<Integer>> tokenize(String prompt, int maxTokens, Sampling sampling, Progress progress) {
         Model model = driver.serving();
-        int context = driver.contextLength(profile);
+        int context = progress.recoveries() > 0
+                ? model.contextLength(profile.compute().contextLength())
+                : driver.contextLength(profile);
         return vertx.executeBlocking(() -> {
             model.check(progress, maxTokens);
             return model.tokens(prompt, maxTokens, sampling, context);

@@ -130,7 +130,10 @@ public final class Requests {
     private Future<Local.Admission> admit(
             Local.StartGeneration job, List<Local.Warning> warnings, AnswerClock clock, @Nullable ImageChat chat) {
         Model model = driver.knownModel();
-        int context = driver.contextLength(profile);
+        // An answer that began with more memory goes on as far as the stages hold it, and then waits for others.
+        int context = job.resumed() != null || job.prompt() instanceof Local.Prompt.Journalled
+                ? model.contextLength(profile.compute().contextLength())
+                : driver.contextLength(profile);
         return vertx.executeBlocking(() -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
             List<Integer> prompt = prepared.prompt();
             Local.Truncation truncation = job.truncation();
@@ -149,14 +152,18 @@ public final class Requests {
             var accepted = new Local.GenerationAccepted(
                     preset.names().isEmpty() ? model.name() : preset.names().getFirst(),
                     model.tokenized(prompt),
-                    chat == null
-                            ? warnings
-                            : Stream.concat(warnings.stream(), chat.warnings().stream())
-                                    .toList());
+                    Stream.of(warnings, chat == null ? List.<Local.Warning>of() : chat.warnings(), shortContext())
+                            .flatMap(List::stream)
+                            .toList());
             int maxTokens = Math.min(
                     context - prompt.size(), job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
             return submit(job, prepared, maxTokens, chat, clock, accepted);
         });
+    }
+
+    private List<Local.Warning> shortContext() {
+        String note = driver.shortContext(profile);
+        return note.isEmpty() ? List.of() : List.of(new Local.Warning("short_context", note));
     }
 
     private Future<Local.Admission> submit(

@@ -2,6 +2,7 @@ package shoal.verticles.coordinator.state;
 
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.serving.Coordinator;
@@ -132,10 +134,25 @@ public final class CoordinatorDriver {
 
     public Frame.OnDuty onDuty() {
         Duty duty = machine == null ? Duty.NOT_READY : machine.duty(MachineDriver.nowNanos());
+        String awaited = machine == null ? "" : machine.awaited();
+        String reason = duty == Duty.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
         return new Frame.OnDuty(
                 model == null ? Hash256.ZERO : model.manifest().modelRoot(),
                 duty,
-                duty == Duty.SERVING ? "" : Bounds.abridge(whyNotReady(), Frame.MAX_TEXT_BYTES / 3));
+                Bounds.abridge(reason, Frame.MAX_TEXT_BYTES / 3));
+    }
+
+    /** Says so if the stages hold less than the context that placements are made for; else it is empty. */
+    public String shortContext(Profile profile) {
+        int wanted = MemoryAccount.wantedContext(
+                knownModel().contextLength(0), profile.compute().contextLength());
+        int held = contextLength(profile);
+        return held >= wanted
+                ? ""
+                : String.format(
+                        Locale.ROOT,
+                        "the machines hold a context of only %,d tokens; more memory, or another machine, makes it longer",
+                        held);
     }
 
     /** The shortest context among the model's, this machine's and the stages'. */
