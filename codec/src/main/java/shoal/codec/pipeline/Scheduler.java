@@ -396,6 +396,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 .orElse(0);
     }
 
+    /** How long the slowest stage takes for so many tokens of a prompt; zero until that is measured. */
+    public Duration promptTime(int tokens) {
+        double micros = cost.isKnown() ? cost.micros(Batching.MOST_CHUNK) / Batching.MOST_CHUNK * tokens : 0;
+        return Duration.ofNanos((long) (1000 * Math.max(0, micros)));
+    }
+
     /** Returns how many generations wait for stages with more room. */
     public int outgrown() {
         return outgrown.size();
@@ -412,9 +418,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 ? ""
                 : "the machines that took over read " + tokens + " tokens again"
                         + (cost.isKnown()
-                                ? ", "
-                                        + TimeLeft.text((long)
-                                                (cost.micros(Batching.MOST_CHUNK) / Batching.MOST_CHUNK * tokens / 1e6))
+                                ? ", " + TimeLeft.text(promptTime(tokens).toSeconds())
                                 : "");
     }
 

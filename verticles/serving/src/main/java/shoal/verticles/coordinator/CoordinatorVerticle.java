@@ -142,7 +142,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         Audits audits = upkeep.audits();
         engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, drafts, tracer);
 
-        var images = new Images(vertx, endpoint, profile, projectors, driver::ready);
+        var images = new Images(vertx, endpoint, profile, projectors, driver);
         bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
         new Requests(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason).start();
         new RawRequests(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);

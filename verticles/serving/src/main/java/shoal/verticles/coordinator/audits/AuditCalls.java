@@ -11,18 +11,27 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.Engine;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.Peers;
 
 /** Puts the questions of audits to other machines. A failure's message begins with the node that is at fault. One event loop. */
-record AuditCalls(Peers endpoint) {
+record AuditCalls(Peers endpoint, CoordinatorDriver driver) {
     /** A stage answers between two micro-batches. */
     private static final Duration ANSWER = Duration.ofSeconds(30);
 
     /** An auditor may have to fetch the layers first. */
     private static final Duration RECOMPUTING = Duration.ofMinutes(10);
+
+    /** An audited node's word that it is at work proves nothing. It gets this multiple of the measured time beyond those. */
+    private static final int PATIENCE = 16;
+
+    /** The tokens of the largest micro-batch. */
+    private static final int CHUNK = 256;
 
     /** Completes with null for a node that is too old to be asked. */
     <T extends AuditMessage> Future<@Nullable T> askIfAble(Contact node, AuditMessage question, Class<T> answer) {
@@ -38,7 +47,13 @@ record AuditCalls(Peers endpoint) {
     }
 
     <T extends AuditMessage> Future<T> ask(PeerConnection peer, AuditMessage question, Class<T> answer) {
-        Duration timeout = question instanceof AuditMessage.Recompute ? RECOMPUTING : ANSWER;
+        boolean recomputes = question instanceof AuditMessage.Recompute;
+        Duration timeout = recomputes ? RECOMPUTING : ANSWER;
+        if (driver.engine() instanceof Engine engine) {
+            Scheduler stages = engine.load().scheduler();
+            timeout = timeout.plus(stages.promptTime(recomputes ? stages.neededContext() : CHUNK)
+                    .multipliedBy(PATIENCE));
+        }
         return peer.ask(StreamKind.AUDIT, AuditCodec.write(question), timeout)
                 .map(frame -> {
                     AuditMessage reply = AuditCodec.read(frame);

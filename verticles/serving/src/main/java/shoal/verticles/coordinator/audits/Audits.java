@@ -122,7 +122,7 @@ public final class Audits {
         this.driver = driver;
         this.members = members;
         this.listener = listener;
-        calls = new AuditCalls(endpoint);
+        calls = new AuditCalls(endpoint, driver);
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();

@@ -11,19 +11,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.Picture;
 import shoal.bridge.vision.PictureFeed;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
-import shoal.codec.base.Contact;
-import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.Peers;
 
 /** Brings the images of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
@@ -36,7 +34,7 @@ public final class Images {
     private final Peers endpoint;
     private final Profile profile;
     private final ProjectorFinder finder;
-    private final Supplier<@Nullable Pipeline> pipeline;
+    private final CoordinatorDriver driver;
     private final VectorCache cache =
             new VectorCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
     private final WorkerExecutor readers;
@@ -63,17 +61,12 @@ public final class Images {
      */
     public record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
 
-    public Images(
-            Vertx vertx,
-            Peers endpoint,
-            Profile profile,
-            ProjectorFinder finder,
-            Supplier<@Nullable Pipeline> pipeline) {
+    public Images(Vertx vertx, Peers endpoint, Profile profile, ProjectorFinder finder, CoordinatorDriver driver) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.profile = profile;
         this.finder = finder;
-        this.pipeline = pipeline;
+        this.driver = driver;
         profile.api().allowedImageOrigins(); // A wrong entry is refused at the start.
         readers = vertx.createSharedWorkerExecutor("picture-reader", READERS);
         decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
@@ -132,12 +125,7 @@ public final class Images {
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();
         lastEncoding = lastEncoding
-                .transform(_ -> new RemoteEncoding(endpoint, this::firstNode, frame, values).run(vertx, entry::isHeld))
+                .transform(_ -> new RemoteEncoding(endpoint, driver, frame, values).run(vertx, entry::isHeld))
                 .onComplete(entry.vectors);
-    }
-
-    private @Nullable Contact firstNode() {
-        Pipeline now = pipeline.get();
-        return now == null ? null : now.hops().getFirst().node();
     }
 }

@@ -7,14 +7,16 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Peers;
 
@@ -22,22 +24,22 @@ import shoal.verticles.peer.Peers;
 final class RemoteEncoding {
     private static final long CHECK_MILLIS = 250;
 
-    /** A minute without a node, as long as a generation waits for one. */
+    /** A minute without a node or any progress towards one, as long as a generation waits for one. */
     private static final int MAX_IDLE_CHECKS = 240;
 
     private final Peers endpoint;
-    private final Supplier<@Nullable Contact> firstNode;
+    private final CoordinatorDriver driver;
     private final Frame.EncodePicture image;
     private final FloatBuffer vectors;
     private final Promise<float[]> done = Promise.promise();
     private @Nullable Future<FrameStream> attempt;
     private @Nullable NodeId node;
     private int idleChecks;
+    private long advancedNanos;
 
-    /** @param firstNode null while no pipeline stands */
-    RemoteEncoding(Peers endpoint, Supplier<@Nullable Contact> firstNode, Frame.EncodePicture image, int values) {
+    RemoteEncoding(Peers endpoint, CoordinatorDriver driver, Frame.EncodePicture image, int values) {
         this.endpoint = endpoint;
-        this.firstNode = firstNode;
+        this.driver = driver;
         this.image = image;
         vectors = FloatBuffer.allocate(values);
     }
@@ -52,7 +54,13 @@ final class RemoteEncoding {
     }
 
     private void check(boolean wanted) {
-        Contact first = firstNode.get();
+        Contact first = driver.ready() instanceof Pipeline ready
+                ? ready.hops().getFirst().node()
+                : null;
+        if (driver.state() instanceof Coordinator state && state.upkeep().advancedNanos() != advancedNanos) {
+            advancedNanos = state.upkeep().advancedNanos();
+            idleChecks = 0;
+        }
         if (!wanted) {
             done.tryFail(new CommandException(ErrorCode.CANCELLED.sentence()));
         } else if (attempt == null && ++idleChecks > MAX_IDLE_CHECKS) {
