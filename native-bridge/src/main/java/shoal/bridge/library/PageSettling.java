@@ -1,13 +1,7 @@
 package shoal.bridge.library;
 
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import java.lang.invoke.MethodHandle;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
@@ -26,13 +20,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Not safe for several threads. Close before the mapping.
  */
 public final class PageSettling implements AutoCloseable {
-    /** MADV_DONTNEED and MADV_POPULATE_READ of madvise(2), POSIX_FADV_DONTNEED of posix_fadvise(2). */
+    /** MADV_DONTNEED and MADV_POPULATE_READ of madvise(2). */
     private static final int LET_GO = 4;
 
     private static final int BRING = 22;
-    private static final int DROP = 4;
-
-    private static final int READ_ONLY = 0;
 
     /** After so many blocks something must have been gained. */
     private static final int TRIAL = 8;
@@ -53,7 +44,7 @@ public final class PageSettling implements AutoCloseable {
     private static final List<PageSettling> ALL = new ArrayList<>();
 
     private final @Nullable Object inode;
-    private final @Nullable Opened file;
+    private final @Nullable CachedFile file;
     private final MemorySegment mapped;
     private final int[] blocks;
     private int next;
@@ -72,8 +63,8 @@ public final class PageSettling implements AutoCloseable {
         this.mapped = mapped;
         int whole = (int) (mapped.byteSize() / LargePages.BYTES);
         this.blocks = blocks.stream().filter(block -> block < whole).toArray();
-        boolean possible = this.blocks.length > 0 && "Linux".equals(System.getProperty("os.name"));
-        this.file = possible ? new Opened(file) : null;
+        boolean possible = this.blocks.length > 0 && CachedFile.IS_POSSIBLE;
+        this.file = possible ? new CachedFile(file) : null;
         done = this.file == null || !this.file.isOpen();
         resumeNanos = System.nanoTime();
         inode = done ? null : inodeOf(file);
@@ -100,7 +91,7 @@ public final class PageSettling implements AutoCloseable {
     /** Goes on for so many nanoseconds, and at most a block's time more. */
     public void step(long budgetNanos) {
         long now = System.nanoTime();
-        Opened open = file;
+        CachedFile open = file;
         if (open == null || !isDue(now)) {
             return;
         }
@@ -126,7 +117,7 @@ public final class PageSettling implements AutoCloseable {
         }
     }
 
-    private void renew(Opened open, long offset) {
+    private void renew(CachedFile open, long offset) {
         MemorySegment block = mapped.asSlice(offset, LargePages.BYTES);
         if (LargePages.advise(block, LET_GO)) {
             synchronized (ALL) {
@@ -149,57 +140,6 @@ public final class PageSettling implements AutoCloseable {
         done = true;
         if (file != null) {
             file.close();
-        }
-    }
-
-    /** A file as the C library knows it; on Linux alone. */
-    private static final class Opened implements AutoCloseable {
-        private static final MethodHandle OPEN = c("open", ValueLayout.ADDRESS, ValueLayout.JAVA_INT);
-        private static final MethodHandle CLOSE = c("close", ValueLayout.JAVA_INT);
-        private static final MethodHandle ADVISE = c(
-                "posix_fadvise",
-                ValueLayout.JAVA_INT,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_INT);
-
-        private int descriptor;
-
-        Opened(Path file) {
-            try (Arena arena = Arena.ofConfined()) {
-                descriptor = (int) OPEN.invokeExact(arena.allocateFrom(file.toString()), READ_ONLY);
-            } catch (Throwable failure) {
-                throw new IllegalStateException("open can't be called", failure);
-            }
-        }
-
-        private static MethodHandle c(String name, MemoryLayout... arguments) {
-            Linker linker = Linker.nativeLinker();
-            return linker.downcallHandle(
-                    linker.defaultLookup().findOrThrow(name), FunctionDescriptor.of(ValueLayout.JAVA_INT, arguments));
-        }
-
-        boolean isOpen() {
-            return descriptor >= 0;
-        }
-
-        void letGo(long offset, long size) {
-            try {
-                int _ = (int) ADVISE.invokeExact(descriptor, offset, size, DROP);
-            } catch (Throwable failure) {
-                throw new IllegalStateException("posix_fadvise can't be called", failure);
-            }
-        }
-
-        @Override
-        public void close() {
-            try {
-                int open = descriptor;
-                descriptor = -1; // the system may give the same number to another file now
-                int _ = open < 0 ? -1 : (int) CLOSE.invokeExact(open);
-            } catch (Throwable failure) {
-                throw new IllegalStateException("close can't be called", failure);
-            }
         }
     }
 }
