@@ -17,6 +17,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.Urgency;
 
 /** What a machine is asked to do. */
 public sealed interface Command {
@@ -34,6 +35,7 @@ public sealed interface Command {
      * @param infoHash of the shard's file (or its pieces root), if the sender knows it; the coordinator always does
      * @param size of that file in bytes, which a pieces root does not prove; 0 if the sender does not know it
      * @param link a magnet link with further sources of the file, or null
+     * @param urgency of its fetch. The same layers may be asked for again, more urgently
      */
     record LoadShard(
             int shardId,
@@ -41,10 +43,21 @@ public sealed interface Command {
             @Nullable LayerRange layers,
             @Nullable Hash256 infoHash,
             long size,
-            @Nullable String link)
+            @Nullable String link,
+            Urgency urgency)
             implements Command {
         public static final String NAME = "LOAD_SHARD";
         public static final int MAX_LINK_BYTES = 8192;
+
+        public LoadShard(
+                int shardId,
+                @Nullable String model,
+                @Nullable LayerRange layers,
+                @Nullable Hash256 infoHash,
+                long size,
+                @Nullable String link) {
+            this(shardId, model, layers, infoHash, size, link, Urgency.NOW);
+        }
 
         public LoadShard(
                 int shardId,

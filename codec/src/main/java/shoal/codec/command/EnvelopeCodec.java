@@ -20,6 +20,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.UncodedFailures;
+import shoal.codec.wire.Urgency;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.json.JsonFactory;
@@ -109,6 +110,9 @@ public final class EnvelopeCodec {
                 }
                 if (load.size() != 0) {
                     params.put("size", load.size());
+                }
+                if (load.urgency() != Urgency.NOW) {
+                    params.put("urgency", load.urgency().text());
                 }
                 if (load.link() != null) {
                     params.put("link", load.link());
@@ -288,6 +292,12 @@ public final class EnvelopeCodec {
                 if (!has.architectures().isEmpty()) {
                     has.architectures().forEach(capabilities.putArray("architectures")::add);
                 }
+                has.layersOnDisk()
+                        .forEach((root, runs) -> runs.forEach(run -> capabilities
+                                .withArrayProperty("layers_on_disk")
+                                .addObject()
+                                .put("pieces_root", root.toHex())
+                                .set("layers", layers(run))));
                 if (has.onBattery()) {
                     capabilities.put("on_battery", true);
                 }
@@ -538,7 +548,8 @@ public final class EnvelopeCodec {
                         params.layersOrNull("layers"),
                         params.hashOrNull("info_hash"),
                         params.longOr("size", 0),
-                        params.textOrNull("link"));
+                        params.textOrNull("link"),
+                        Urgency.ofText(params.textOr("urgency", "")));
             case Command.UnloadShard.NAME ->
                 new Command.UnloadShard(
                         params.integer("shard_id"), params.layersOrNull("layers"), params.hashOrNull("info_hash"));
@@ -773,7 +784,14 @@ public final class EnvelopeCodec {
                                 link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
                         : List.of(),
                 has.has("paging") ? paging(has.object("paging")) : null,
-                has.flagOr("on_battery", false));
+                has.flagOr("on_battery", false),
+                has.has("layers_on_disk") ? layersOnDisk(has) : Map.of());
+    }
+
+    private static Map<Hash256, List<LayerRange>> layersOnDisk(Fields has) {
+        return has.list("layers_on_disk", run -> Map.entry(run.hash("pieces_root"), run.layers("layers"))).stream()
+                .collect(Collectors.groupingBy(
+                        Map.Entry::getKey, Collectors.mapping(Map.Entry::getValue, Collectors.toList())));
     }
 
     private static Result.Paging paging(Fields json) {

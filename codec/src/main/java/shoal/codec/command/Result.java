@@ -55,6 +55,7 @@ public sealed interface Result {
      * @param architectures the model families that it runs; empty from an older node
      * @param paging null if it cannot page experts
      * @param onBattery whether it is to compute only where the others cannot hold the model
+     * @param layersOnDisk of the models that are not whole here, by pieces root
      */
     record Capabilities(
             @Nullable Integer shardId,
@@ -77,8 +78,57 @@ public sealed interface Result {
             String name,
             List<Link> links,
             @Nullable Paging paging,
-            boolean onBattery)
+            boolean onBattery,
+            Map<Hash256, List<LayerRange>> layersOnDisk)
             implements Result {
+        /** Describes a node that tells of whole files only. */
+        public Capabilities(
+                @Nullable Integer shardId,
+                @Nullable Integer pinnedShard,
+                NodeId node,
+                String role,
+                String software,
+                List<LoadedShard> loaded,
+                List<Hash256> onDisk,
+                int cores,
+                long memoryBytes,
+                String kernels,
+                long pid,
+                Contact contact,
+                List<ComputeDevice> devices,
+                List<Speed> speeds,
+                Set<ActivationType> activations,
+                boolean embeds,
+                List<String> architectures,
+                String name,
+                List<Link> links,
+                @Nullable Paging paging,
+                boolean onBattery) {
+            this(
+                    shardId,
+                    pinnedShard,
+                    node,
+                    role,
+                    software,
+                    loaded,
+                    onDisk,
+                    cores,
+                    memoryBytes,
+                    kernels,
+                    pid,
+                    contact,
+                    devices,
+                    speeds,
+                    activations,
+                    embeds,
+                    architectures,
+                    name,
+                    links,
+                    paging,
+                    onBattery,
+                    Map.of());
+        }
+
         /** Describes a node that is plugged in. */
         public Capabilities(
                 @Nullable Integer shardId,
@@ -218,6 +268,7 @@ public sealed interface Result {
             devices = List.copyOf(devices);
             loaded = List.copyOf(loaded);
             onDisk = List.copyOf(onDisk);
+            layersOnDisk = Map.copyOf(layersOnDisk);
         }
 
         /** Describes a node that does not name its families. */
@@ -351,7 +402,14 @@ public sealed interface Result {
                     name,
                     links,
                     paging,
-                    onBattery);
+                    onBattery,
+                    layersOnDisk);
+        }
+
+        /** Whether it can load these layers of a file without fetching anything. */
+        public boolean hasOnDisk(Hash256 piecesRoot, LayerRange layers) {
+            return onDisk.contains(piecesRoot)
+                    || layersOnDisk.getOrDefault(piecesRoot, List.of()).stream().anyMatch(run -> run.contains(layers));
         }
 
         /** The same node with nothing loaded. */
@@ -377,7 +435,8 @@ public sealed interface Result {
                     name,
                     links,
                     paging,
-                    onBattery);
+                    onBattery,
+                    layersOnDisk);
         }
     }
 

@@ -46,7 +46,9 @@ public enum Feature {
     /** The sender has no use for the clustered event bus, so no machine starts one for it. */
     NO_BUS(null),
     /** The sender takes {@link Frame.Computing} from stages. */
-    PROGRESS(null);
+    PROGRESS(null),
+    /** The sender knows {@link StreamKind#WORK} and {@link Frame.Delivery}; it may still refuse them. */
+    URGENCY(null);
 
     private final @Nullable StreamKind stream;
 

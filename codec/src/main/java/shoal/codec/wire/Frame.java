@@ -9,6 +9,9 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -1286,6 +1289,35 @@ public sealed interface Frame {
         public Models {
             requireRange("bytes of a list", list.remaining(), 0, MAX_BYTES);
             requireRange("bytes of a report", disk.remaining(), 0, MAX_BYTES);
+        }
+    }
+
+    /** A question or an answer by which a pull brings layers to their machines, as {@code codec.models.Delivery} writes it. */
+    record Delivery(ByteBuffer message) implements Frame {
+        public static final int MAX_BYTES = 1 << 18;
+
+        public Delivery {
+            requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
+        }
+    }
+
+    // ------------------------------------------------------------------------------------------------- WORK
+
+    /** What the sender is doing, until the next such frame or the stream's end. */
+    record Work(Set<Urgency> underWay) implements Frame {
+        public Work {
+            underWay = Set.copyOf(underWay);
+        }
+
+        int bits() {
+            return underWay.stream().mapToInt(each -> 1 << each.ordinal()).sum();
+        }
+
+        /** The bits of later versions are ignored. */
+        static Work ofBits(int bits) {
+            return new Work(Stream.of(Urgency.values())
+                    .filter(each -> (bits >> each.ordinal() & 1) == 1)
+                    .collect(Collectors.toSet()));
         }
     }
 

@@ -482,6 +482,8 @@ public final class FrameDecoder {
             case WAKE_OFFER -> readWakeOffer(c);
             case WAKE_NEIGHBOUR -> new Frame.WakeNeighbour(readWakeOffer(c));
             case WAKE_DONE -> new Frame.WakeDone(readFlag(c, "succeeded"));
+            case DELIVERY -> new Frame.Delivery(c.readSlice("message", c.remaining()));
+            case WORK -> Frame.Work.ofBits(c.readUnsignedByte("work"));
             case GROUP -> new Frame.Group(c.readSlice("message", c.remaining()));
             case PREFIX -> new Frame.Prefix(c.readSlice("message", c.remaining()));
             case PREFILL -> new Frame.Prefill(c.readSlice("message", c.remaining()));

@@ -113,6 +113,9 @@ public enum FrameType {
     ORDER(0xa4, Frame.Order.class, StreamKind.MEMBERS, Frame.Order.MAX_BYTES + 8),
     RESIDENCY(0xa9, Frame.Residency.class, StreamKind.MEMBERS, Frame.Residency.MAX_BYTES),
     MODELS(0xa8, Frame.Models.class, StreamKind.MODELS, 2 * Frame.Models.MAX_BYTES + 48),
+    DELIVERY(0xaa, Frame.Delivery.class, StreamKind.MODELS, Frame.Delivery.MAX_BYTES),
+
+    WORK(0xab, Frame.Work.class, StreamKind.WORK, 1),
     AUDIT(0xd8, Frame.Audit.class, StreamKind.AUDIT, Frame.Audit.MAX_BYTES),
     WANT_RECEIPT(0xd9, Frame.WantReceipt.class, StreamKind.GENERATE, 0),
     RECEIPT(0xda, Frame.Receipt.class, StreamKind.GENERATE, Frame.Receipt.MAX_BYTES + 8),

@@ -27,7 +27,7 @@ public enum Right {
     public static Right toOpen(StreamKind kind) {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
-            case DHT, PIECES, EXPERTS, MODELS, PUSH -> FILES;
+            case DHT, PIECES, EXPERTS, MODELS, PUSH, WORK -> FILES;
             case PREFILL, GENERATE, DOOR, WAKE -> ASK;
             case STAGE, COMMAND, GROUP -> COMPUTE;
             case PREFIX, WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
@@ -38,7 +38,7 @@ public enum Right {
     public static Right toServe(StreamKind kind) {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
-            case DHT, PIECES, EXPERTS, MODELS, PUSH, REACH -> FILES;
+            case DHT, PIECES, EXPERTS, MODELS, PUSH, REACH, WORK -> FILES;
             case PREFIX -> COMPUTE;
             case PREFILL -> ASK; // A machine that only asks passes the question on.
             case STAGE, COMMAND, WATCH, PICTURE, WAKE, AUDIT, GROUP -> COMPUTE;

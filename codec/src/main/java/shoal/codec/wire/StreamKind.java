@@ -45,7 +45,9 @@ public enum StreamKind {
     /** A coordinator forms tensor-parallel groups, and their leaders invite the helpers; one question a stream. */
     GROUP(19),
     /** Two members compare their lists of models, and tell what their disks hold; one question a stream. */
-    MODELS(20);
+    MODELS(20),
+    /** A machine tells another one how urgent its work is, for as long as it has some; one way. */
+    WORK(21);
 
     private final int number;
 

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,6 +22,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.Urgency;
 import tools.jackson.databind.json.JsonMapper;
 
 class EnvelopeCodecTest {
@@ -116,6 +118,7 @@ class EnvelopeCodecTest {
                 new Command.LoadShard(3, "stories", new LayerRange(4, 7), HASH),
                 new Command.LoadShard(0, null, null, null),
                 new Command.LoadShard(1, null, null, HASH, 5L << 40),
+                new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE),
                 new Command.UnloadShard(2),
                 new Command.UnloadShard(2, new LayerRange(1, 3), HASH),
                 new Command.ListFiles(),
@@ -209,7 +212,15 @@ class EnvelopeCodecTest {
                                 4711,
                                 CONTACT,
                                 List.of(new Result.ComputeDevice("opencl:0", "Big", "Driver 1", 1L << 36, 1L << 42)),
-                                List.of(new Result.Speed("Q8_0", 12_345_678_901L, 15_000_000_000L)))),
+                                List.of(new Result.Speed("Q8_0", 12_345_678_901L, 15_000_000_000L)),
+                                Set.of(ActivationType.F32),
+                                true,
+                                List.of(),
+                                "",
+                                List.of(),
+                                null,
+                                false,
+                                Map.of(HASH, List.of(new LayerRange(0, 1), new LayerRange(4, 5))))),
                 new Envelope.Success(
                         "PING_PEERS", "r", new Result.RoundTrips(List.of(new Result.RoundTrip(new NodeId(HASH), 250)))),
                 new Envelope.Success(

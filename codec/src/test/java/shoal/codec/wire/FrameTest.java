@@ -19,6 +19,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -231,6 +232,8 @@ class FrameTest {
                 new Frame.Prefix(buffer(9)),
                 new Frame.Prefill(buffer(9)),
                 new Frame.Group(buffer(9)),
+                new Frame.Delivery(buffer(9)),
+                new Frame.Work(Set.of(Urgency.NOW, Urgency.COPY)),
                 new Frame.WakingNodes("the swarm wakes"),
                 new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),

@@ -324,7 +324,13 @@ final class Greeting {
     List<String> features() {
         // A connection may be older than the verticles that need these.
         var features = EnumSet.of(
-                Feature.PAGING, Feature.PREFIXES, Feature.EXPERTS, Feature.TRACES, Feature.TAKEOVER, Feature.PROGRESS);
+                Feature.PAGING,
+                Feature.PREFIXES,
+                Feature.EXPERTS,
+                Feature.TRACES,
+                Feature.TAKEOVER,
+                Feature.PROGRESS,
+                Feature.URGENCY);
         if (settings.admission() instanceof Admission admission) {
             features.addAll(admission.features());
         }
