@@ -10,11 +10,13 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.swarm.Precedence.Pace;
 import shoal.codec.wire.Frame;
 
 /**
@@ -25,6 +27,8 @@ import shoal.codec.wire.Frame;
  *
  * <p>Peers come before the origin, which is asked for a piece that a peer has only if the peers are much slower. Each
  * source's request window grows with its bandwidth-delay product, so no piece waits for a round trip.
+ *
+ * <p>A download that is not urgent yields to other work, as its {@link Precedence} says.
  */
 public final class Download implements Machine<Download.Input, Download.Effect> {
     private static final int MAX_REQUEST_BLOCKS = Frame.RequestPiece.MAX_BLOCKS;
@@ -173,6 +177,13 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         /** A reader waits for these pieces, so they go first. */
         record Prioritise(int firstPiece, int pieceCount) implements Input {}
 
+        /**
+         * Replaces the download's place among the swarm's work, which is {@link Precedence#FIRST} at the start.
+         *
+         * @param paceable the sources that a {@link Pacer} suits: across a network, and content with small requests
+         */
+        record Ranked(Precedence precedence, Set<PeerKey> paceable) implements Input {}
+
         /** The disk is full or broken. */
         record StorageFailed(String cause) implements Input {}
 
@@ -238,6 +249,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         final int piece;
         final long askedNanos;
         final BitSet missing = new BitSet();
+        int requestedBlocks; // Fewer than all only while a pacer holds the others back.
 
         Claim(Peer peer, int piece, int blocks, long askedNanos) {
             this.peer = peer;
@@ -246,6 +258,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
             missing.set(0, blocks);
         }
     }
+
+    /** A paced request, which ends before this block of a claim's piece. */
+    private record Timed(Claim last, int endBlock, long bytes, boolean alone, long sentNanos) {}
 
     private static final class Peer {
         final PeerKey key;
@@ -266,6 +281,12 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         boolean sparing; // It gives out first copies, and redirects further requests.
         final BitSet placed = new BitSet();
         final ArrayDeque<Placed> placedLately = new ArrayDeque<>();
+        final ArrayDeque<Claim> heldBack = new ArrayDeque<>();
+        long heldBackBytes; // A part of owedBytes.
+        final List<Timed> timed = new ArrayList<>();
+
+        @Nullable Pacer pacer;
+
         final RateLimit limit;
 
         Peer(PeerKey key, SourceClass sourceClass, BitSet has, PeerScore score, RateLimit limit) {
@@ -302,6 +323,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
 
     private boolean started;
     private boolean over;
+    private Precedence precedence = Precedence.FIRST;
+    private Set<PeerKey> paceable = Set.of();
+    private Pace pace = Pace.FULL;
     private final long trialBytes;
     private final int secondCopiesAllowed;
     private int secondCopies;
@@ -403,7 +427,14 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 spare(key, firstPiece, pieceCount, nowNanos);
             case Input.RequestElsewhere(PeerKey key, long firstBlock, int blockCount) ->
                 sendElsewhere(key, firstBlock, blockCount, nowNanos);
-            case Input.PiecesVerified(List<Copy> copies) -> accept(copies);
+            case Input.PiecesVerified(List<Copy> copies) -> {
+                lastBlockNanos = nowNanos; // Requests may have waited for a slow disk.
+                accept(copies);
+            }
+            case Input.Ranked ranked -> {
+                precedence = ranked.precedence();
+                paceable = Set.copyOf(ranked.paceable());
+            }
             case Input.PieceRefused(PeerKey key, int piece) -> blame(key, piece, nowNanos);
             case Input.Prioritise(int firstPiece, int pieceCount) -> {
                 if (hasPieces(firstPiece, pieceCount)) {
@@ -550,11 +581,12 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
             owed += shape.sizeOfBlocks(first + b, 1);
         }
         peer.owedBytes -= owed;
+        peer.timed.removeIf(request -> request.last == claim);
         heldBytes -= shape.sizeOf(claim.piece);
         int blocks = shape.blockCountOf(claim.piece);
         duplicateBytes += shape.sizeOf(claim.piece) - owed; // The received part is discarded.
         if (cancel) {
-            peer.unaskedBlocks -= claim.missing.cardinality(); // These blocks may be in flight.
+            peer.unaskedBlocks -= claim.missing.get(0, claim.requestedBlocks).cardinality(); // These may be in flight.
             for (int done = 0; done < blocks; done += MAX_REQUEST_BLOCKS) {
                 effects.add(
                         new Effect.CancelRequest(peer.key, first + done, Math.min(MAX_REQUEST_BLOCKS, blocks - done)));
@@ -565,6 +597,11 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
 
     private void forget(Claim claim) {
         claim.peer.claims.remove(claim.piece);
+        int unrequested = shape.blockCountOf(claim.piece) - claim.requestedBlocks;
+        if (unrequested > 0) {
+            claim.peer.heldBack.remove(claim);
+            claim.peer.heldBackBytes -= shape.sizeOfBlocks(nextBlock(claim), unrequested);
+        }
         List<Claim> all = claimed.get(claim.piece);
         if (all != null) {
             all.remove(claim);
@@ -619,9 +656,22 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
             peer.waitingSinceNanos = nowNanos;
             lastBlockNanos = nowNanos;
             peer.score.received(useful, nowNanos);
+            time(peer, nowNanos);
         }
         if (peer.unaskedBlocks > UNASKED_BLOCKS_ALLOWED) {
             ban(peer, BanReason.UNASKED_DATA, nowNanos);
+        }
+    }
+
+    private static void time(Peer peer, long nowNanos) {
+        if (peer.pacer instanceof Pacer pacer) {
+            peer.timed.removeIf(request -> {
+                boolean isAnswered = request.last.missing.previousSetBit(request.endBlock - 1) < 0;
+                if (isAnswered) {
+                    pacer.answered(request.bytes, nowNanos - request.sentNanos, request.alone, nowNanos);
+                }
+                return isAnswered;
+            });
         }
     }
 
@@ -759,6 +809,10 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
             effects.add(new Effect.Finished(totals()));
             return;
         }
+        if (pace == Pace.HELD) {
+            lastBlockNanos = nowNanos; // Its sources are not to blame for the silence.
+        }
+        pace = precedence.pace(wantedBytes - verifiedBytes, nowNanos);
         punishStalled(nowNanos);
         if (verifying.isEmpty() && nowNanos - lastBlockNanos >= settings.giveUpNanos) {
             Bitfield missing = missing();
@@ -768,7 +822,12 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
             end(new Effect.Failed(missing, cause));
             return;
         }
-        request(nowNanos);
+        if (pace != Pace.HELD) {
+            request(nowNanos);
+        }
+        for (Peer peer : peers.values()) {
+            requestHeldBack(peer, nowNanos);
+        }
         callForPeers(nowNanos);
         if (nowNanos - lastProgressNanos >= settings.progressNanos && verifiedBytes != lastProgressBytes) {
             effects.add(progress(nowNanos));
@@ -869,6 +928,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         if (better.isEmpty()) {
             return nothing;
         }
+        if (pace != Pace.FULL && peer.sourceClass == SourceClass.WEB) {
+            return better; // The others are slow on purpose.
+        }
         boolean tooEarly = untried && nowNanos - peersJoinedNanos < settings.originPauseNanos;
         if (tooEarly || betterRate * ORIGIN_MUST_BE_FASTER_BY >= Math.max(peer.score.bestRate(), GUESSED_ORIGIN_RATE)) {
             peer.betterAreSlowSinceNanos = Long.MAX_VALUE;
@@ -895,7 +957,14 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         return limit.isFree(nowNanos) && peer.limit.isFree(nowNanos);
     }
 
+    private boolean isPaced(Peer peer) {
+        return pace != Pace.FULL && paceable.contains(peer.key);
+    }
+
     private long window(Peer peer) {
+        if (isPaced(peer)) {
+            return (peer.pacer == null ? 0 : peer.pacer.windowBytes() * 3 / 2) + 2L * shape.pieceLength();
+        }
         return peer.score.window(
                 (long) settings.firstWindowPieces * shape.pieceLength(),
                 peer.onTrial ? peer.trialEndBytes - peer.score.bytes() : settings.maxWindowBytes,
@@ -946,19 +1015,64 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         long bytes = shape.sizeOfBlocks(firstBlock, (long) pieceCount * shape.blocksPerPiece());
         limit.spend(bytes, nowNanos);
         peer.limit.spend(bytes, nowNanos);
-        int blocks = 0;
         for (int piece = firstPiece; piece < firstPiece + pieceCount; piece++) {
             Claim claim = new Claim(peer, piece, shape.blockCountOf(piece), nowNanos);
             peer.claims.put(piece, claim);
             claimed.computeIfAbsent(piece, _ -> new ArrayList<>(2)).add(claim);
             picker.close(piece);
-            blocks += shape.blockCountOf(piece);
+            peer.heldBack.add(claim);
+            peer.heldBackBytes += shape.sizeOf(piece);
             peer.owedBytes += shape.sizeOf(piece);
             heldBytes += shape.sizeOf(piece);
         }
-        for (int done = 0; done < blocks; done += MAX_REQUEST_BLOCKS) {
-            effects.add(new Effect.Request(peer.key, firstBlock + done, Math.min(MAX_REQUEST_BLOCKS, blocks - done)));
+        requestHeldBack(peer, nowNanos);
+    }
+
+    /** Requests the blocks of claimed pieces: all of them, or as many as the source's pacer allows. */
+    private void requestHeldBack(Peer peer, long nowNanos) {
+        while (!peer.heldBack.isEmpty()) {
+            if (!isPaced(peer)) {
+                requestRun(peer, MAX_REQUEST_BLOCKS);
+                continue;
+            }
+            if (peer.pacer == null) {
+                peer.pacer = new Pacer(nowNanos);
+            }
+            Pacer pacer = peer.pacer;
+            long inFlight = peer.owedBytes - peer.heldBackBytes;
+            if (pacer.freeAtNanos(inFlight) > nowNanos) {
+                return;
+            }
+            Claim last = requestRun(peer, Math.min(MAX_REQUEST_BLOCKS, pacer.blocksPerRequest()));
+            long bytes = peer.owedBytes - peer.heldBackBytes - inFlight;
+            peer.timed.add(new Timed(last, last.requestedBlocks, bytes, inFlight <= 0, nowNanos));
+            pacer.requested(bytes, nowNanos);
         }
+    }
+
+    /** Requests the next blocks that are held back, as far as they are neighbours. Returns the claim of the last one. */
+    private Claim requestRun(Peer peer, int mostBlocks) {
+        long first = nextBlock(peer.heldBack.getFirst());
+        int count = 0;
+        Claim claim;
+        do {
+            claim = peer.heldBack.getFirst();
+            int taken = Math.min(mostBlocks - count, shape.blockCountOf(claim.piece) - claim.requestedBlocks);
+            claim.requestedBlocks += taken;
+            count += taken;
+            if (claim.requestedBlocks == shape.blockCountOf(claim.piece)) {
+                peer.heldBack.removeFirst();
+            }
+        } while (count < mostBlocks
+                && !peer.heldBack.isEmpty()
+                && nextBlock(peer.heldBack.getFirst()) == first + count);
+        peer.heldBackBytes -= shape.sizeOfBlocks(first, count);
+        effects.add(new Effect.Request(peer.key, first, count));
+        return claim;
+    }
+
+    private long nextBlock(Claim claim) {
+        return shape.firstBlockOf(claim.piece) + claim.requestedBlocks;
     }
 
     /**
@@ -1062,6 +1176,9 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                 if (!peer.limit.isFree(nowNanos)) {
                     at = Math.min(at, peer.limit.freeAtNanos(nowNanos));
                 }
+                if (peer.pacer != null && !peer.heldBack.isEmpty()) {
+                    at = Math.min(at, peer.pacer.freeAtNanos(peer.owedBytes - peer.heldBackBytes));
+                }
                 if (!peer.claims.isEmpty()) {
                     at = Math.min(at, peer.waitingSinceNanos + stallNanos(peer));
                 } else if (!peer.score.mayBeAsked(nowNanos)) {
@@ -1070,9 +1187,10 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
                     idle = true; // It is a spared origin, or may take over from a slow source.
                 }
             }
-            if (idle) {
+            if (idle && pace != Pace.HELD) {
                 at = Math.min(at, nowNanos + ENDGAME_SLACK_NANOS);
             }
+            at = Math.min(at, precedence.changesAtNanos(nowNanos));
         }
         if (verifiedBytes != lastProgressBytes) {
             at = Math.min(at, lastProgressNanos + settings.progressNanos);

@@ -1,0 +1,179 @@
+package shoal.codec.swarm;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.DoubleSummaryStatistics;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.sim.SimMachine;
+import shoal.codec.sim.Simulation;
+import shoal.codec.swarm.Download.Effect;
+import shoal.codec.swarm.Download.Input;
+import shoal.codec.wire.Urgency;
+
+/** Downloads from one source, whose line is a queue that drains at a fixed rate. */
+class BackgroundDownloadTest {
+    private static final PeerKey SOURCE = new PeerKey(1);
+    private static final long MILLI = 1_000_000;
+
+    private final Simulation world = Simulation.of(1);
+    private double bytesPerNano = 100e6 / 8e9;
+    private long oneWayNanos = MILLI / 2;
+    private long lineFreeNanos;
+    private long diskFreeNanos;
+
+    private final class Downloader {
+        final Download download;
+        final SimMachine<Input, Effect> machine;
+        long receivedBytes;
+
+        Downloader(long size, int pieceBytes, Urgency own, Urgency... underWay) {
+            var shape = new Pieces(size, pieceBytes);
+            download = new Download(
+                    shape,
+                    Bitfield.all(shape.count()),
+                    Bitfield.none(shape.count()),
+                    Download.Settings.DEFAULT,
+                    world.random("picks", 0));
+            machine = world.drive(download, new Input.Tick(), this::carryOut);
+            rank(own, underWay);
+            machine.feed(new Input.PeerJoined(SOURCE, SourceClass.PEER, Bitfield.all(shape.count())));
+        }
+
+        Downloader(Urgency own, Urgency... underWay) {
+            this(16L << 30, 1 << 18, own, underWay);
+        }
+
+        void rank(Urgency own, Urgency... underWay) {
+            machine.feed(new Input.Ranked(new Precedence(own, Set.of(underWay)), Set.of(SOURCE)));
+        }
+
+        private void carryOut(Effect effect) {
+            if (effect instanceof Effect.Request(var _, long first, int count)) {
+                world.at(world.nowNanos() + oneWayNanos, () -> send(first, count));
+            } else if (effect instanceof Effect.Verify(var peer, int piece)) {
+                world.at(
+                        Math.max(diskFreeNanos, world.nowNanos() + MILLI),
+                        () -> machine.feed(new Input.PiecesVerified(List.of(new Download.Copy(peer, piece)))));
+            }
+        }
+
+        private void send(long first, int count) {
+            long bytes = (long) count * Pieces.BLOCK_SIZE;
+            lineFreeNanos = Math.max(lineFreeNanos, world.nowNanos()) + (long) (bytes / bytesPerNano);
+            world.at(lineFreeNanos + oneWayNanos, () -> {
+                receivedBytes += bytes;
+                machine.feed(new Input.BlocksArrived(SOURCE, first, count));
+            });
+        }
+
+        /** The part of the line that it takes in the time to come. */
+        double share(int seconds) {
+            long before = receivedBytes;
+            world.runFor(Duration.ofSeconds(seconds));
+            return (receivedBytes - before) / (bytesPerNano * seconds * 1e9);
+        }
+    }
+
+    /** Pings in the time to come wait 10 ms at most; on a line so slow that two blocks take longer, on average. */
+    private void requireShortQueue(int seconds) {
+        var waits = new DoubleSummaryStatistics();
+        for (int i = 0; i < seconds * 100; i++) {
+            world.runFor(Duration.ofMillis(10));
+            waits.accept(Math.max(0, lineFreeNanos - world.nowNanos()));
+        }
+        assertTrue(waits.getMax() <= Math.max(10 * MILLI, 2 * Pieces.BLOCK_SIZE / bytesPerNano), waits::toString);
+        assertTrue(waits.getAverage() <= 10 * MILLI, waits::toString);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "20,1,65536",
+        "20,40,65536",
+        "20,1,4194304",
+        "50,10,65536",
+        "100,1,65536",
+        "100,40,262144",
+        "300,5,65536",
+        "1000,1,1048576"
+    })
+    void aSpareFillsTheLineAndAPingGainsAtMostTenMilliseconds(int megabits, int roundTripMillis, int pieceBytes) {
+        bytesPerNano = megabits * 1e6 / 8e9;
+        oneWayNanos = roundTripMillis * MILLI / 2;
+        var spare = new Downloader(2L << 30, pieceBytes, Urgency.SPARE);
+        requireShortQueue(10);
+        double share = spare.share(2);
+        assertTrue(share > 0.9, share + " of the line");
+    }
+
+    @Test
+    void severalDownloadsShareOneQueue() {
+        for (int i = 0; i < 3; i++) {
+            new Downloader(Urgency.SPARE);
+            world.runFor(Duration.ofSeconds(2));
+        }
+        requireShortQueue(5);
+    }
+
+    @Test
+    void theQueueDoesNotCreepInHalfAnHour() {
+        bytesPerNano = 20e6 / 8e9;
+        new Downloader(Urgency.COPY);
+        world.runFor(Duration.ofMinutes(30));
+        requireShortQueue(5);
+    }
+
+    @Test
+    void itYieldsToATransferThatNobodyToldItOf() {
+        new Downloader(Urgency.SPARE);
+        world.runFor(Duration.ofSeconds(2));
+        double share = new Downloader(Urgency.NOW).share(10);
+        assertTrue(share > 0.9, share + " of the line");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "SPARE,NOW,0.08,0.13",
+        "COPY,SPARE,0.01,0.03",
+        "SPEEDUP,COPY,0.01,0.03",
+        "SPARE,SOON,0.01,0.03",
+        "SPARE,COPY,0.9,1",
+        "SOON,NOW,0.9,1"
+    })
+    void itTakesShortTurnsBehindMoreUrgentWork(Urgency own, Urgency other, double least, double most) {
+        double share = new Downloader(own, other).share(20);
+        assertTrue(share >= least && share <= most, share + " of the line");
+    }
+
+    @Test
+    void aFailoverHurriesASpareThatHasWaitedForLong() {
+        var spare = new Downloader(Urgency.SPARE, Urgency.SOON);
+        world.runFor(Duration.ofSeconds(305));
+        assertFalse(spare.download.isOver());
+        spare.rank(Urgency.NOW, Urgency.SOON, Urgency.NOW);
+        assertTrue(spare.share(2) > 0.9);
+        assertEquals(0, spare.download.totals().duplicate());
+    }
+
+    @Test
+    void aSmallFileDoesNotWaitForATurn() {
+        var small = new Downloader(Precedence.SMALL_BYTES, 1 << 16, Urgency.COPY, Urgency.NOW);
+        world.runUntil(small.download::isOver, Duration.ofSeconds(1));
+        assertTrue(small.download.missing().isEmpty());
+    }
+
+    @Test
+    void aDiskThatStandsStillForMinutesIsNoSilentSource() {
+        diskFreeNanos = 200_000 * MILLI;
+        var slow = new Downloader(32L << 20, 1 << 16, Urgency.NOW);
+        world.runUntil(slow.download::isOver, Duration.ofHours(1));
+        assertTrue(slow.download.missing().isEmpty());
+    }
+}
