@@ -39,6 +39,9 @@ public final class ShardStore implements AutoCloseable {
      */
     private static final long SYNC_EVERY_NANOS = 10_000_000_000L;
 
+    /** Pages can leave the cache only once they are on disk, so pieces that nothing reads are forced there after so many bytes. */
+    private static final long MOST_CACHED_BYTES = 64L << 20;
+
     /** A completed file is forced to disk after this delay, or when the store closes. */
     private static final long SETTLE_MILLIS = 2_000;
 
@@ -451,6 +454,12 @@ public final class ShardStore implements AutoCloseable {
      * @return the indexes into {@code pieces} of those that were correct
      */
     public BitSet write(Hash256 piecesRoot, int[] pieces, List<ByteBuffer> data) throws IOException {
+        return write(piecesRoot, pieces, data, false);
+    }
+
+    /** @param forDiskAlone whether nothing is about to read them, so that they are to take no memory from layers that compute */
+    public BitSet write(Hash256 piecesRoot, int[] pieces, List<ByteBuffer> data, boolean forDiskAlone)
+            throws IOException {
         StoreEntry entry = entry(piecesRoot);
         Metainfo metainfo = entry.metainfo;
         BitSet right = hasher.right(metainfo, pieces, data);
@@ -482,13 +491,16 @@ public final class ShardStore implements AutoCloseable {
             missing.stream().forEach(i -> {
                 entry.verified.set(pieces[i]);
                 entry.checked.set(pieces[i]);
+                entry.forDiskAlone.set(pieces[i], forDiskAlone);
                 entry.unsyncedBytes += metainfo.pieces().sizeOf(pieces[i]);
             });
             entry.notifyAll();
             if (entry.syncFailure != null) {
                 throw entry.syncFailure;
             }
-            if (entry.syncing || System.nanoTime() - entry.syncedNanos < SYNC_EVERY_NANOS) {
+            boolean isDue = System.nanoTime() - entry.syncedNanos >= SYNC_EVERY_NANOS
+                    || forDiskAlone && entry.unsyncedBytes >= MOST_CACHED_BYTES;
+            if (entry.syncing || !isDue) {
                 return right;
             }
             entry.syncing = true;
@@ -639,6 +651,7 @@ public final class ShardStore implements AutoCloseable {
             }
             if (Files.exists(path) && Fingerprint.of(path).equals(whole)) {
                 FileWriter.force(path, true);
+                entry.uncache(entry.view().verified());
                 FileWriter.syncDirectory(FileWriter.directoryOf(path));
                 known.remember(entry.metainfo, path, whole);
             }

@@ -7,6 +7,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
@@ -28,6 +29,9 @@ final class StoreEntry {
     final BitSet used = new BitSet();
 
     final BitSet due = new BitSet();
+
+    /** The pieces that were fetched only to be kept, and may still be in the page cache. */
+    final BitSet forDiskAlone = new BitSet();
 
     /** As {@link Damage#usedAs}. */
     volatile Hash256 usedAs;
@@ -157,6 +161,7 @@ final class StoreEntry {
         IOException failure = null;
         try {
             FileWriter.force(data, false);
+            uncache(written);
         } catch (IOException broken) {
             failure = broken;
         }
@@ -175,6 +180,29 @@ final class StoreEntry {
                 failure = broken;
             }
             syncFailure = failure;
+        }
+    }
+
+    /** Drops the pages of those of these pieces that are only kept, unless something has come to compute with them. */
+    void uncache(Bitfield onDisk) {
+        BitSet going = onDisk.toBitSet();
+        Path data;
+        synchronized (this) {
+            going.and(forDiskAlone);
+            forDiskAlone.andNot(going);
+            going.andNot(used);
+            data = path;
+        }
+        if (going.isEmpty() || !CachedFile.IS_POSSIBLE) {
+            return;
+        }
+        long length = metainfo.pieceLength();
+        try (var file = new CachedFile(data)) {
+            for (int first = going.nextSetBit(0); first >= 0; ) {
+                int end = going.nextClearBit(first);
+                file.letGo(first * length, (end - first) * length);
+                first = going.nextSetBit(end);
+            }
         }
     }
 
