@@ -8,9 +8,11 @@ import java.util.List;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.member.Charter;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
@@ -28,8 +30,8 @@ final class ModelMirror extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ModelMirror.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
-    /** The layers that this node is to compute come first, so the mirror waits until no fetch has moved for so long. */
-    private static final Duration QUIET = Duration.ofSeconds(2);
+    /** A machine that has just joined is told its own layers within this time. */
+    private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
 
     private static final Duration RETRY = Duration.ofSeconds(30);
 
@@ -38,7 +40,8 @@ final class ModelMirror extends VerticleBase {
     private final SwarmBook book;
     private final Runnable done;
     private final Set<String> whole = new HashSet<>();
-    private long notBeforeNanos = System.nanoTime() + QUIET.toNanos();
+    private final Set<String> warned = new HashSet<>();
+    private long notBeforeNanos = System.nanoTime() + FIRST_PAUSE.toNanos();
     private boolean fetching;
     private long modelBytes;
 
@@ -51,8 +54,9 @@ final class ModelMirror extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.listen(Addresses.FETCH_PROGRESS, _ -> notBeforeNanos = System.nanoTime() + QUIET.toNanos());
-        var pulse = new Pulse(vertx, QUIET.toMillis() / 2, Duration.ofHours(1).toMillis(), this::look);
+
+        var pulse =
+                new Pulse(vertx, FIRST_PAUSE.toMillis() / 2, Duration.ofHours(1).toMillis(), this::look);
         bus.listen(Addresses.FILE_DAMAGED, _ -> {
             whole.clear();
             pulse.wake();
@@ -88,22 +92,20 @@ final class ModelMirror extends VerticleBase {
                                 .toList()))
                 .onComplete(result -> {
                     fetching = false;
-                    notBeforeNanos = System.nanoTime() + (result.failed() ? RETRY : QUIET).toNanos();
+                    notBeforeNanos = System.nanoTime() + (result.failed() ? RETRY : FIRST_PAUSE).toNanos();
                 });
         return true;
     }
 
     private Future<?> fetch(Frame.FileEntry file) {
-        return bus.ask(
-                        Addresses.FETCH,
-                        new Local.FetchFile(
-                                file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null))
+        return bus.ask(Addresses.FETCH, Local.FetchFile.copy(file, book.right() == Right.FILES))
                 .onSuccess(_ -> {
                     if (whole.add(file.name()) && named().contains(file.name()) && whole.containsAll(named())) {
                         done.run();
                     }
                 })
-                .onFailure(failure -> LOG.warn("{} is not whole here yet: {}", file.name(), failure.getMessage()));
+                .onFailure(failure -> LOG.atLevel(warned.add(file.name()) ? Level.WARN : Level.DEBUG)
+                        .log("{} is not whole here yet, and is tried again: {}", file.name(), failure.getMessage()));
     }
 
     private List<String> named() {

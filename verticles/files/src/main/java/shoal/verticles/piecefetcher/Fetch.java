@@ -25,10 +25,12 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.Download;
+import shoal.codec.swarm.Precedence;
 import shoal.codec.swarm.RateLimit;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SignedRecord;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -57,6 +59,24 @@ final class Fetch implements Sources.Listener {
     private static final long ANSWER_NANOS = 10_000 * MILLI;
     private static final long ASK_AGAIN_NANOS = 1_000 * MILLI;
 
+    /** A download that could have had data for so long, and had none, holds up no other any more. */
+    private static final long STANDSTILL_NANOS = 5_000 * MILLI;
+
+    /** A download that stood still and gave way leaves its file to others for so long. */
+    private static final long STANDSTILL_PAUSE_MILLIS = 30_000;
+
+    /** The download has ended in favour of another part of its file, and is to be begun again. */
+    static final class GaveWay extends IllegalStateException {
+        private static final long serialVersionUID = 1L;
+
+        final long pauseMillis;
+
+        private GaveWay(long pauseMillis) {
+            super("another part of the file goes first");
+            this.pauseMillis = pauseMillis;
+        }
+    }
+
     private final Vertx vertx;
     private final ShardStore store;
     private final CommandBus bus;
@@ -69,6 +89,7 @@ final class Fetch implements Sources.Listener {
     private long startNanos = MachineDriver.nowNanos();
 
     private final LookIn lookIn;
+    private final Runnable changed;
 
     /**
      * The profile's download settings.
@@ -102,11 +123,16 @@ final class Fetch implements Sources.Listener {
     private boolean begun;
     private boolean lastPart;
     private boolean finishing;
-    private boolean gaveWay;
+    private Precedence precedence;
+    private boolean mayRelay;
+    private boolean moving;
+    private long movedNanos;
+    private boolean isAwaited; // Whether another part of its file waits for it.
     private @Nullable Future<Hash256> hold;
     private boolean over;
     private long heartbeat = -1;
 
+    /** @param changed runs when {@link #isMoving} or {@link #urgency} has changed */
     Fetch(
             Vertx vertx,
             Peers endpoint,
@@ -114,7 +140,11 @@ final class Fetch implements Sources.Listener {
             CommandBus bus,
             Local.FetchFile wanted,
             Settings settings,
-            BiFunction<Metainfo, Fetch, @Nullable Fetch> claim) {
+            BiFunction<Metainfo, Fetch, @Nullable Fetch> claim,
+            Runnable changed) {
+        this.changed = changed;
+        precedence = new Precedence(wanted.urgency(), Set.of());
+        mayRelay = wanted.mayRelay();
         this.vertx = vertx;
         this.store = store;
         this.bus = bus;
@@ -155,21 +185,55 @@ final class Fetch implements Sources.Listener {
         return wanted.part();
     }
 
-    /** Ends a background download in favour of another part of its file. Returns whether it has ended. */
-    boolean giveWayTo(Local.Part other) {
-        if (urgency(part()) < urgency(other) && !finishing && !over) {
-            gaveWay = true;
-            fail("another part of it goes first");
+    Urgency urgency() {
+        return precedence.own();
+    }
+
+    /** Whether it uses the network, or would if it were its turn. */
+    boolean isMoving() {
+        return moving && !over;
+    }
+
+    /** @param underWay what the swarm is doing from now on */
+    void beside(Set<Urgency> underWay) {
+        rank(new Precedence(urgency(), underWay));
+    }
+
+    private void rank(Precedence now) {
+        precedence = now;
+        if (transfer != null) {
+            transfer.rank(now);
         }
-        return gaveWay;
     }
 
-    private static int urgency(Local.Part part) {
-        return part instanceof Local.Part.Rest ? 0 : part instanceof Local.Part.Experts ? 1 : 2;
+    /** Serves another request for the same part too, and becomes as urgent as that. */
+    void share(Local.FetchFile other) {
+        mayRelay |= other.mayRelay();
+        other.hints().forEach(sources::add);
+        if (other.urgency().isBefore(urgency())) {
+            rank(new Precedence(other.urgency(), precedence.underWay()));
+            movedNanos = MachineDriver.nowNanos();
+            changed.run();
+        }
+        if (begun && metainfo != null) {
+            bus.tell(Addresses.FETCH_BEGUN, new Local.FetchBegun(other.hash(), metainfo.piecesRoot()));
+        }
     }
 
-    boolean gaveWay() {
-        return gaveWay;
+    /** Another part of its file waits for its end, which comes at once if that part goes first. */
+    void giveWayTo(Local.FetchFile other) {
+        isAwaited = true;
+        if (other.urgency().isBefore(urgency()) || other.urgency() == urgency() && part() instanceof Local.Part.Rest) {
+            giveWay(1);
+        }
+    }
+
+    private boolean giveWay(long pauseMillis) {
+        if (finishing || over) {
+            return false;
+        }
+        end();
+        return done.tryFail(new GaveWay(pauseMillis));
     }
 
     void addSourcesOf(TorrentLink link) {
@@ -197,6 +261,7 @@ final class Fetch implements Sources.Listener {
             return;
         }
         startNanos = MachineDriver.nowNanos(); // The store may have been busy until now.
+        movedNanos = startNanos;
         wanted.hints().forEach(sources::add);
         if (!isLoan()) {
             origins.forEach(sources::add);
@@ -285,6 +350,19 @@ final class Fetch implements Sources.Listener {
     /** Does the periodic work: reconnecting, repeating queries, searching for sources and detecting a stall. */
     private void heartbeat() {
         long now = MachineDriver.nowNanos();
+        if (over) {
+            return;
+        }
+        if (urgency().isBackground() && urgency().isBehindAny(precedence.underWay())) {
+            movedNanos = now;
+        }
+        if (moving != now - movedNanos < STANDSTILL_NANOS) {
+            moving = !moving;
+            changed.run();
+        }
+        if (!moving && isAwaited && urgency().isBackground() && giveWay(STANDSTILL_PAUSE_MILLIS)) {
+            return;
+        }
         if (metainfo == null && !identifying && !deciding && now - startNanos > settings.stallSeconds * 1000L * MILLI) {
             failAfterAsking(
                     "no peer that was asked within " + settings.stallSeconds + " s gave its metadata"
@@ -300,7 +378,7 @@ final class Fetch implements Sources.Listener {
             metadataFrom = null; // Another source is asked too, since 2 MiB take long on a slow link.
         }
         sources.forEach(source -> {
-            if (!source.isTalking()) {
+            if (!source.isTalking() || dropIfRelayed(source)) {
                 return;
             }
             boolean isLong = source.questions.peek() == Source.Question.METADATA;
@@ -311,6 +389,16 @@ final class Fetch implements Sources.Listener {
                 askOn(source);
             }
         });
+    }
+
+    /** Returns whether it was dropped. It is tried again later, since a direct way may be found meanwhile. */
+    private boolean dropIfRelayed(Source source) {
+        boolean isBarred =
+                !mayRelay && source.peer != null && !source.peer.way().isDirect();
+        if (isBarred) {
+            sources.drop(source, "is behind a relay, which no whole copy crosses unasked");
+        }
+        return isBarred;
     }
 
     /** Asks the DHT for providers. In a process without a DHT, a download that has no source by now never will. */
@@ -365,6 +453,9 @@ final class Fetch implements Sources.Listener {
 
     @Override
     public void talks(Source source) {
+        if (dropIfRelayed(source)) {
+            return;
+        }
         reach(Milestone.LIST_ASKED, "LIST_FILES asked of " + source);
         ask(source, Source.Question.LIST, new Frame.ListFiles());
         askOn(source);
@@ -579,11 +670,13 @@ final class Fetch implements Sources.Listener {
         Fetch other = claim.apply(known, this);
         if (other != null && other.part().equals(part())) {
             end();
+            other.share(wanted.as(urgency()));
             other.result().onComplete(done);
             return;
         }
         if (other != null) { // Another part of this file is being fetched, and its pieces need not travel twice.
             deciding = true; // The metadata is already known.
+            other.giveWayTo(wanted.as(urgency()));
             other.result().onComplete(_ -> {
                 if (!over) {
                     accept(known);
@@ -630,6 +723,7 @@ final class Fetch implements Sources.Listener {
                 settings.download.withGiveUpNanos(settings.stallSeconds * 1000L * MILLI),
                 settings.limit,
                 new Pieces());
+        transfer.rank(precedence);
         if (!(part() instanceof Local.Part.Metadata) && !isLoan()) {
             foreign = new ForeignPeers(vertx.getOrCreateContext(), transfer, sources, settings, begun.metainfo());
             bus.tell(Addresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
@@ -706,7 +800,8 @@ final class Fetch implements Sources.Listener {
         }
 
         @Override
-        public void firstData(Source source) {
+        public void data(Source source) {
+            movedNanos = MachineDriver.nowNanos();
             reach(Milestone.FIRST_PIECE_RECEIVED, "first PIECE_DATA of " + wanted.name() + " from " + source);
         }
 

@@ -6,10 +6,12 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,6 +24,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Download;
 import shoal.codec.swarm.RateLimit;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -29,6 +32,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.parts.PartCheck;
+import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.Peers;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
@@ -36,7 +40,8 @@ import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
 
 /**
- * Answers {@link Addresses#FETCH} by downloading files into the store. Requests for the same file share one download.
+ * Answers {@link Addresses#FETCH} by downloading files into the store. A file has one download at a time, so that no piece
+ * travels twice: requests for the same part share it, and those for other parts take turns, the most urgent first.
  */
 public final class PieceFetcherVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PieceFetcherVerticle.class);
@@ -49,6 +54,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final Map<Hash256, Fetch> running = new HashMap<>();
 
     private final Fetch.Settings settings;
+    private final SwarmWork work;
+    private boolean answering;
     private List<TorrentLink> links = List.of();
     private Map<Hash256, URI> webSeeds = Map.of();
 
@@ -77,6 +84,10 @@ public final class PieceFetcherVerticle extends VerticleBase {
         this.store = store;
         this.bus = bus;
         this.origins = List.copyOf(origins);
+        work = new SwarmWork(endpoint, underWay -> {
+            List.copyOf(running.values()).forEach(fetch -> fetch.beside(underWay));
+            bus.tell(Addresses.UNDER_WAY, underWay);
+        });
         Profile.Download budget = profile.download();
         settings = new Fetch.Settings(
                 profile.torrent().stallSeconds(),
@@ -100,6 +111,11 @@ public final class PieceFetcherVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         bus.answerLocally(Addresses.FETCH, this::fetch);
+        work.start();
+        bus.listen(Addresses.ANSWERING, now -> {
+            answering = now;
+            tellWork();
+        });
         bus.listen(Addresses.FILE_DESCRIBED, news -> {
             Fetch fetch = running.get(news.hash());
             if (fetch != null) {
@@ -127,19 +143,44 @@ public final class PieceFetcherVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
-        Fetch same = running.get(wanted.hash());
-        if (same != null
-                && !same.giveWayTo(
-                        wanted.part())) { // Another part waits for this download, so that no piece travels twice.
-            return same.part().equals(wanted.part())
-                    ? same.result()
-                    : same.result().transform(_ -> fetch(wanted));
+    private void tellWork() {
+        Set<Urgency> own = EnumSet.noneOf(Urgency.class);
+        if (answering) {
+            own.add(Urgency.NOW);
         }
-        var fetch = new Fetch(vertx, endpoint, store, bus, wanted, settings, this::claim);
+        running.values().stream().filter(Fetch::isMoving).forEach(fetch -> own.add(fetch.urgency()));
+        work.does(own);
+    }
+
+    private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
+        Fetch other = running.get(wanted.hash());
+        if (other == null || other.part().equals(wanted.part())) {
+            return inTurn(wanted);
+        }
+        // A part that is here must neither wait for a long download nor interrupt it.
+        return vertx.executeBlocking(() -> partInStore(wanted), false)
+                .otherwise(Optional.empty())
+                .compose(here -> here.map(Future::succeededFuture).orElseGet(() -> inTurn(wanted)));
+    }
+
+    private Future<Local.FileFetched> inTurn(Local.FetchFile wanted) {
+        Fetch other = running.get(wanted.hash());
+        if (other != null && other.part().equals(wanted.part())) {
+            other.share(wanted);
+            return outcome(other, wanted);
+        }
+        if (other != null) {
+            other.giveWayTo(wanted);
+            return other.result().transform(_ -> inTurn(wanted));
+        }
+        var fetch = new Fetch(vertx, endpoint, store, bus, wanted, settings, this::claim, this::tellWork);
         links.forEach(fetch::addSourcesOf);
+        fetch.beside(work.all());
         running.put(wanted.hash(), fetch);
-        fetch.result().onComplete(_ -> running.values().removeIf(other -> other == fetch));
+        fetch.result().onComplete(_ -> {
+            running.values().removeIf(each -> each == fetch);
+            context.runOnContext(_ -> tellWork()); // The next one in turn has begun by then.
+        });
         vertx.executeBlocking(() -> inStore(wanted), false)
                 .onSuccess(found -> {
                     if (found.isPresent() && found.get().isWhole()) {
@@ -149,9 +190,33 @@ public final class PieceFetcherVerticle extends VerticleBase {
                     }
                 })
                 .onFailure(failure -> fetch.fail(String.valueOf(failure.getMessage())));
+        return outcome(fetch, wanted);
+    }
+
+    private Future<Local.FileFetched> outcome(Fetch fetch, Local.FetchFile wanted) {
         return fetch.result()
-                .recover(failure ->
-                        fetch.gaveWay() ? vertx.timer(1).compose(_ -> fetch(wanted)) : Future.failedFuture(failure));
+                .recover(failure -> failure instanceof Fetch.GaveWay later
+                        ? vertx.timer(later.pauseMillis).compose(_ -> inTurn(wanted))
+                        : Future.failedFuture(failure));
+    }
+
+    /** It runs on a worker. */
+    private Optional<Local.FileFetched> partInStore(Local.FetchFile wanted) throws IOException {
+        if (wanted.part() instanceof Local.Part.Metadata
+                || store.find(wanted.hash())
+                        .filter(file -> !file.isWhole()
+                                && !file.metainfo().isProvisional()
+                                && wanted.mayHave(file.metainfo().length()))
+                        .isEmpty()) {
+            return Optional.empty();
+        }
+        StoredFile file = PartCheck.beforeUse(store, wanted.hash(), wanted.part());
+        PartNeeds.Need need = PartNeeds.of(file, wanted.part());
+        long size = need.pieces().sizeIn(file.metainfo().pieces());
+        return need.isLast() && file.verified().containsAll(need.pieces())
+                ? Optional.of(
+                        new Local.FileFetched(file.piecesRoot(), file.path(), size, Map.of(Local.Source.LOCAL, size)))
+                : Optional.empty();
     }
 
     /**

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
@@ -20,9 +21,11 @@ import shoal.codec.swarm.Download;
 import shoal.codec.swarm.Download.Effect;
 import shoal.codec.swarm.Download.Input;
 import shoal.codec.swarm.PeerKey;
+import shoal.codec.swarm.Precedence;
 import shoal.codec.swarm.RateLimit;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -54,7 +57,7 @@ final class PieceTransfer {
     interface Listener {
         void firstRequest(Source source);
 
-        void firstData(Source source);
+        void data(Source source);
 
         void drop(Source source, String why);
 
@@ -104,6 +107,7 @@ final class PieceTransfer {
     private final PeerLog log = new PeerLog(PieceTransfer.class);
     private boolean tells;
     private boolean storageFailed;
+    private Precedence precedence = Precedence.FIRST;
 
     /** Creates a transfer without sources or wanted pieces. */
     PieceTransfer(
@@ -150,10 +154,20 @@ final class PieceTransfer {
                 new Input.Tick(),
                 this::carryOut,
                 (_, fault) -> listener.failed("this program failed with " + fault, begun.missing()));
+        rank(precedence);
         joined.forEach((key, source) -> feed(new Input.PeerJoined(
                 key, source.sourceClass(), Bitfield.of(holdings.getOrDefault(key, new BitSet()), shape.count()))));
         first.forEach(this::feed);
         feed(new Input.Tick());
+    }
+
+    void rank(Precedence now) {
+        precedence = now;
+        feed(new Input.Ranked(
+                now,
+                joined.keySet().stream()
+                        .filter(key -> Objects.requireNonNull(joined.get(key)).isPaceable())
+                        .collect(Collectors.toSet())));
     }
 
     /** These pieces go before others from now on. */
@@ -219,6 +233,7 @@ final class PieceTransfer {
         source.lastWord = "has " + has;
         joined.put(key, source);
         holdings.put(key, has.toBitSet());
+        rank(precedence);
         feed(new Input.PeerJoined(key, source.sourceClass(), has));
     }
 
@@ -265,7 +280,7 @@ final class PieceTransfer {
             throw new MalformedException(size + " bytes from block " + data.firstBlock() + " on are no whole blocks of "
                     + "a file of " + shape.length() + " bytes");
         }
-        listener.firstData(source);
+        listener.data(source);
         source.keep(shape, data.firstBlock(), data.data(), lease);
         feed(new Input.BlocksArrived(Objects.requireNonNull(source.key), data.firstBlock(), count));
     }
@@ -371,6 +386,7 @@ final class PieceTransfer {
                 batch.add(next);
             }
             writers++;
+            boolean forDiskAlone = precedence.own() == Urgency.COPY;
             vertx.executeBlocking(
                             () -> {
                                 try {
@@ -381,7 +397,8 @@ final class PieceTransfer {
                                                     .toArray(),
                                             batch.stream()
                                                     .map(next -> next.data.bytes())
-                                                    .toList());
+                                                    .toList(),
+                                            forDiskAlone);
                                 } finally {
                                     batch.forEach(next -> next.data.close());
                                 }

@@ -19,6 +19,7 @@ import shoal.verticles.peer.ForeignPeer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.Lease;
 import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.Reach;
 
 /**
  * A peer or server that may have the file, with its connection state and open requests. It is used on the fetch's
@@ -152,6 +153,11 @@ final class Source {
 
     boolean isOrigin() {
         return peer != null && peer.is(Role.RENDEZVOUS);
+    }
+
+    /** Loopback is no line to keep free, and a web server would take a request for each block ill. */
+    boolean isPaceable() {
+        return peer != null && !(peer.way().isDirect() && Reach.isLoopback(peer.remote()));
     }
 
     SourceClass sourceClass() {

@@ -12,6 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -36,6 +37,9 @@ public final class ScrubVerticle extends VerticleBase {
     /** A machine that is never quiet must find damage too. */
     private static final Duration MOST_YIELDED = Duration.ofSeconds(20);
 
+    /** From then on, the pause after a step beside answers is this multiple of its work. */
+    private static final int PAUSE_TO_WORK_BESIDE_ANSWERS = 9;
+
     /** Damage is often found piece by piece, and one warning is enough for all of them. */
     private static final long QUIET_MILLIS = 60_000;
 
@@ -49,6 +53,7 @@ public final class ScrubVerticle extends VerticleBase {
     private boolean checking;
     private boolean checkAgain;
     private boolean stopped;
+    private boolean answering; // Whether any machine computes answers, or fetches what they wait for.
 
     /** @param idle whether nothing computes now; it must not block */
     public ScrubVerticle(CommandBus bus, Integrity integrity, BooleanSupplier idle, Duration interval) {
@@ -70,6 +75,7 @@ public final class ScrubVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
+        bus.listen(Addresses.UNDER_WAY, work -> answering = work.contains(Urgency.NOW));
         integrity.onDamage(this::publish);
         integrity.onUnchecked(() -> context.runOnContext(_ -> {
             if (!checking) {
@@ -112,13 +118,22 @@ public final class ScrubVerticle extends VerticleBase {
         }
         checking = true;
         checkAgain = false;
-        boolean yields = System.nanoTime() - yieldsUntilNanos < 0 && !quiet.test(QUIET);
-        (yields ? vertx.timer(QUIET.toMillis() / 4).map(true) : step(integrity::checkUnchecked)).onSuccess(more -> {
+        boolean yields = System.nanoTime() - yieldsUntilNanos < 0 && (answering || !quiet.test(QUIET));
+        (yields ? vertx.timer(QUIET.toMillis() / 4).map(true) : checkSome()).onSuccess(more -> {
             checking = false;
             if (more || checkAgain) {
                 checkUnchecked();
             }
         });
+    }
+
+    private Future<Boolean> checkSome() {
+        long begun = System.nanoTime();
+        return step(integrity::checkUnchecked)
+                .compose(more -> more && answering
+                        ? vertx.timer(1 + PAUSE_TO_WORK_BESIDE_ANSWERS * (System.nanoTime() - begun) / 1_000_000)
+                                .map(true)
+                        : Future.succeededFuture(more));
     }
 
     private void beginPass() {
@@ -133,7 +148,7 @@ public final class ScrubVerticle extends VerticleBase {
         if (stopped) {
             return;
         }
-        if (!idle.getAsBoolean()) {
+        if (answering || !idle.getAsBoolean()) {
             vertx.setTimer(RETRY_MILLIS, _ -> goOnWithPass(workedNanos));
             return;
         }

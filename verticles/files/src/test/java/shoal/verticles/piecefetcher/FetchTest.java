@@ -107,7 +107,8 @@ class FetchTest {
             Promise<Integer> settled = Promise.promise();
             context.runOnContext(_ -> {
                 context.executeBlocking(() -> ended.await(1, TimeUnit.MINUTES), false);
-                var fetch = new Fetch(vertx, null, store, CommandBus.install(vertx), wish, settings, (_, _) -> null);
+                var fetch = new Fetch(
+                        vertx, null, store, CommandBus.install(vertx), wish, settings, (_, _) -> null, () -> {});
                 fetch.start(partial, List.of());
                 fetch.fail("another part goes first");
                 // The one worker has taken the hold after the first of these, and has done what follows from that after

@@ -14,6 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -27,6 +28,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.peer.Peers;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -52,6 +54,11 @@ final class Peer implements AutoCloseable {
 
     /** @param host to listen on: datagrams beyond loopback are as small as a network wants them */
     Peer(Path root, String host, Role role, List<Endpoint> origins, String... settings) {
+        this(root, host, role, origins, UnaryOperator.identity(), settings);
+    }
+
+    /** @param network gives the network as the fetcher sees it */
+    Peer(Path root, String host, Role role, List<Endpoint> origins, UnaryOperator<Peers> network, String... settings) {
         this.root = root;
         var reader = new ProfileReader();
         reader.set("store.directory=" + root);
@@ -76,7 +83,7 @@ final class Peer implements AutoCloseable {
         bus.listen(Addresses.FETCH_PROGRESS, news::add);
         server = new PieceServerVerticle(endpoint, store, bus, profile);
         await(vertx.deployVerticle(server));
-        await(vertx.deployVerticle(new PieceFetcherVerticle(endpoint, store, bus, profile, origins)));
+        await(vertx.deployVerticle(new PieceFetcherVerticle(network.apply(endpoint), store, bus, profile, origins)));
     }
 
     void joinDht(Role role, List<Endpoint> bootstrap) {

@@ -18,6 +18,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Urgency;
 
 /** The event bus's addresses. Those within the process carry the types of their messages, so a wrong pair does not compile. */
 public final class Addresses {
@@ -50,6 +51,12 @@ public final class Addresses {
 
     /** The piece fetcher answers once the file is verified and stored. */
     public static final Ask<Local.FetchFile, Local.FileFetched> FETCH = new Ask<>("local.fetch");
+
+    /** The inference stage publishes whether it computes answers, at each change. Short pauses do not count. */
+    public static final Topic<Boolean> ANSWERING = new Topic<>("local.answering");
+
+    /** The piece fetcher publishes what this machine and its peers are doing, at each change. */
+    public static final Topic<Set<Urgency>> UNDER_WAY = new Topic<>("local.under-way");
 
     /** The piece fetcher publishes it a few times a second. */
     public static final Topic<Local.FetchProgress> FETCH_PROGRESS = new Topic<>("local.fetch-progress");
@@ -95,6 +102,9 @@ public final class Addresses {
 
     /** A machine answers with the only layers of this pieces root that each member's disk allows; one with room for all is left out. */
     public static final Ask<Hash256, Map<NodeId, List<LayerRange>>> DISK_LIMITS = new Ask<>("local.disk-limits");
+
+    /** A machine that may coordinate answers with the layers that each machine would compute, if the model with this pieces root were loaded now. */
+    public static final Ask<Hash256, Map<NodeId, List<LayerRange>>> FORECAST = new Ask<>("local.forecast");
 
     /** The verticle that stored the pieces publishes it; the piece server listens. */
     public static final Topic<Local.PiecesVerified> PIECES_VERIFIED = new Topic<>("local.pieces-verified");

@@ -40,6 +40,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.TraceContext;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.peer.ForeignSources;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
@@ -89,8 +90,22 @@ public sealed interface Local {
             Part part,
             long size,
             @Nullable Path folder,
-            List<Endpoint> strangers)
+            List<Endpoint> strangers,
+            Urgency urgency,
+            boolean mayRelay)
             implements Local {
+        /** With the urgency that such a part usually has. */
+        public FetchFile(
+                Hash256 hash,
+                String name,
+                List<Contact> hints,
+                Part part,
+                long size,
+                @Nullable Path folder,
+                List<Endpoint> strangers) {
+            this(hash, name, hints, part, size, folder, strangers, part.usualUrgency(), true);
+        }
+
         public FetchFile(Hash256 hash, String name, List<Contact> hints, Part part, long size, @Nullable Path folder) {
             this(hash, name, hints, part, size, folder, List.of());
         }
@@ -109,6 +124,28 @@ public sealed interface Local {
             return new FetchFile(hash, hash.toShortHex(), List.of(), part, 0, folder);
         }
 
+        /**
+         * A whole copy that a machine keeps for the others.
+         *
+         * @param isAsked whether a user has asked for it. No other is worth what a relay's owner pays for it
+         */
+        public static FetchFile copy(Frame.FileEntry file, boolean isAsked) {
+            return new FetchFile(
+                    file.piecesRoot(),
+                    file.name(),
+                    List.of(),
+                    new Part.Whole(),
+                    file.size(),
+                    null,
+                    List.of(),
+                    Urgency.COPY,
+                    isAsked);
+        }
+
+        public FetchFile as(Urgency other) {
+            return new FetchFile(hash, name, hints, part, size, folder, strangers, other, mayRelay);
+        }
+
         /** Whether so many bytes are not too many or too few. */
         public boolean mayHave(long bytes) {
             return size == 0 || size == bytes;
@@ -121,9 +158,17 @@ public sealed interface Local {
 
     /** How much of a file is needed. */
     sealed interface Part {
+        private Urgency usualUrgency() {
+            return switch (this) {
+                case Whole _, Metadata _, Header _, Layers _, Trunk _ -> Urgency.NOW;
+                case Rest _, Experts _ -> Urgency.SOON;
+                case Ranges _ -> Urgency.SPEEDUP;
+            };
+        }
+
         record Whole() implements Part {}
 
-        /** All of it, in the background: the fetch pauses while another part of the file is asked for. */
+        /** All of it, after any other part of the file that is as urgent. */
         record Rest() implements Part {}
 
         /** No piece: the fetch ends when the file is begun in the store. */
@@ -141,7 +186,7 @@ public sealed interface Local {
         /** Just these bytes, such as a helper's rows. */
         record Ranges(List<ByteRange> ranges) implements Part {}
 
-        /** The trunk and a share of its experts, in the background: the fetch pauses while a stage waits for another part. */
+        /** The trunk and a share of its experts. */
         record Experts(LayerRange layers, ExpertShare share) implements Part {}
     }
 

@@ -112,7 +112,7 @@ final class Holding {
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
                 && host.book().right().includes(Right.COMPUTE)) {
-            fetch(files.weights(), new Local.Part.Header());
+            fetch(part(files.weights(), new Local.Part.Header()));
             bringShare(host.store().find(files.root()).orElseThrow());
         }
         owedBytes = 0;
@@ -122,16 +122,17 @@ final class Holding {
                     && host.book().models().isMirroredHere()
                     && !host.disk().hasWhole(file.piecesRoot())
                     && file.size() <= host.disk().room() / 2) {
-                fetch(file, new Local.Part.Rest());
+                fetch(Local.FetchFile.copy(file, host.book().right() == Right.FILES));
             }
         }
     }
 
-    private void fetch(Frame.FileEntry file, Local.Part part) {
-        Blocking.await(host.bus()
-                .ask(
-                        Addresses.FETCH,
-                        new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)));
+    static Local.FetchFile part(Frame.FileEntry file, Local.Part part) {
+        return new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
+    }
+
+    private void fetch(Local.FetchFile wish) {
+        Blocking.await(host.bus().ask(Addresses.FETCH, wish));
     }
 
     private void bringShare(StoredFile here) throws IOException {

@@ -18,6 +18,7 @@ final class ProgressMeter {
     private long measuredNanos;
     private double bytesPerSecond;
     private boolean whole;
+    private boolean moved;
 
     ProgressMeter() {
         this(System::nanoTime);
@@ -52,9 +53,15 @@ final class ProgressMeter {
         boolean known = seconds <= Command.ShardProgress.MAX_SECONDS_LEFT;
         var sources = new HashMap<String, Long>();
         now.bytesBySource().forEach((source, bytes) -> sources.put(source.name().toLowerCase(Locale.ROOT), bytes));
+        moved = last == null || last.verifiedBytes() != verified;
         last = new Command.ShardProgress(
                 shardId, verified, now.size(), known ? (Integer) (int) Math.ceil(seconds) : null, layersReady, sources);
         return last;
+    }
+
+    /** Whether what was told last has other bytes than what was told before it. */
+    boolean hasMoved() {
+        return moved;
     }
 
     /** The rate is unknown for the first interval: a fetch's first report covers its handshakes too, and is far too low. */

@@ -153,7 +153,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
         Command.ShardProgress told = shard.meter.tell(shard.command.shardId(), shard.layersReady());
         if (told != null) {
             broadcast(told);
-            log(told);
+            if (shard.meter.hasMoved()) {
+                log(told);
+            }
         }
     }
 
@@ -242,8 +244,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
         List<Endpoint> strangers = openLink(command.link());
-        Function<Local.Part, Local.FetchFile> wish =
-                part -> new Local.FetchFile(hash, name, List.of(), part, command.size(), null, strangers);
+        Function<Local.Part, Local.FetchFile> wish = part ->
+                new Local.FetchFile(hash, name, List.of(), part, command.size(), null, strangers).as(command.urgency());
         if (experts == null) {
             return fetchLayers(command, hash, name, strangers);
         }
@@ -257,7 +259,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                                 .compose(file -> open(command, file)));
     }
 
-    /** The file is fetched and its layers are opened meanwhile; what can't be opened fails at once. */
+    /**
+     * The file is fetched and its layers are opened meanwhile; what can't be opened fails at once. A spare is opened afterwards: it may
+     * take hours, and would keep its memory from a failover for so long.
+     */
     private Future<Result.ShardReady> fetchLayers(
             Command.LoadShard command, Hash256 hash, String name, List<Endpoint> strangers) {
         Context context = vertx.getOrCreateContext();
@@ -272,7 +277,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
             }
         });
         var wish = new Local.FetchFile(
-                shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers);
+                        shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers)
+                .as(command.urgency());
         bus.ask(Addresses.FETCH, wish)
                 .onSuccess(_ -> {
                     shard.meter.whole();
@@ -281,20 +287,33 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 .compose(fetched -> vertx.executeBlocking(
                         () -> store.find(fetched.piecesRoot()).orElseThrow(), false))
                 .onFailure(failure -> shard.fail(String.valueOf(failure.getMessage())))
-                .compose(file -> shard.root() != null
-                        ? shard.opened
-                                .future()
-                                .compose(opened -> readyOf(command, file, opened))
-                                .recover(failure -> ready.future().isComplete()
-                                        ? Future.failedFuture(failure)
-                                        : open(command, file)) // where it lies now
-                        : open(command, file))
+                .compose(file -> command.urgency().isBackground()
+                        ? openSpare(command, file)
+                        : shard.root() != null
+                                ? shard.opened
+                                        .future()
+                                        .compose(opened -> readyOf(command, file, opened))
+                                        .recover(failure -> ready.future().isComplete()
+                                                ? Future.failedFuture(failure)
+                                                : open(command, file)) // where it lies now
+                                : open(command, file))
                 .onSuccess(ready::tryComplete)
                 .onFailure(ready::tryFail);
         return ready.future().onComplete(_ -> {
             vertx.cancelTimer(timer);
             coming.remove(command, shard);
         });
+    }
+
+    /** A failover may have asked for the same layers meanwhile, and has the memory for them then. */
+    private Future<Result.ShardReady> openSpare(Command.LoadShard spare, StoredFile file) {
+        return Future.join(loading.entrySet().stream()
+                        .filter(other -> !other.getKey().urgency().isBackground()
+                                && Objects.equals(other.getKey().infoHash(), spare.infoHash())
+                                && Objects.equals(other.getKey().layers(), spare.layers()))
+                        .map(Map.Entry::getValue)
+                        .toList())
+                .transform(_ -> open(spare, file));
     }
 
     /**
@@ -320,6 +339,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 continue;
             }
             shard.begin(news.piecesRoot());
+            if (shard.command.urgency().isBackground()) {
+                continue;
+            }
             Thread.ofVirtual().name("load-" + shard.name).start(() -> {
                 try {
                     shard.awaitWith(store.arrival(
