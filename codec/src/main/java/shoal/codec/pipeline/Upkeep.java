@@ -20,6 +20,7 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Holdings.Holding;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Urgency;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
@@ -962,7 +963,11 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         if (purpose == Purpose.STAGE) {
             loads.begun(tickets, holding, shard, holdings().weights(holding), nowNanos);
         }
-        effects.add(new UpkeepEffect.Load(tickets, holding.node(), shard, holding.layers(), neighbours));
+        effects.add(
+                purpose == Purpose.SPARE
+                        ? new UpkeepEffect.Load(
+                                tickets, holding.node(), shard, holding.layers(), neighbours, Urgency.SPARE)
+                        : new UpkeepEffect.Load(tickets, holding.node(), shard, holding.layers(), neighbours));
         return tickets;
     }
 

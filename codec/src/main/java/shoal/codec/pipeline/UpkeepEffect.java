@@ -6,6 +6,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Urgency;
 
 /**
  * An action for the driver of {@link Upkeep}. An effect with a ticket must be answered by an input with that ticket.
@@ -45,7 +46,13 @@ public sealed interface UpkeepEffect {
             NodeId node,
             int shard,
             LayerRange layers,
-            @Nullable List<NodeId> neighbours) implements UpkeepEffect {}
+            @Nullable List<NodeId> neighbours,
+            Urgency urgency) implements UpkeepEffect {
+        /** Layers that are going to compute. */
+        public Load(long ticket, NodeId node, int shard, LayerRange layers, @Nullable List<NodeId> neighbours) {
+            this(ticket, node, shard, layers, neighbours, neighbours == null ? Urgency.NOW : Urgency.SOON);
+        }
+    }
 
     record Unload(long ticket, NodeId node, LayerRange layers) implements UpkeepEffect {}
 
