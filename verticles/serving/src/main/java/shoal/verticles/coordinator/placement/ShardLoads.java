@@ -31,7 +31,9 @@ import shoal.verticles.peer.Peers;
 /** Has nodes load and drop layers, and makes spares ready to take over. */
 public final class ShardLoads {
     private static final Logger LOG = LoggerFactory.getLogger(ShardLoads.class);
-    private static final Duration LOAD_TIMEOUT = Duration.ofHours(24);
+    /** In effect none: a node ends a load whose fetch stands still, and the loads of a lost node are failed. */
+    private static final Duration LOAD_TIMEOUT = Duration.ofDays(7);
+
     private static final Duration UNLOAD_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration STAND_BY_TIMEOUT = Duration.ofSeconds(60);
 
@@ -72,7 +74,13 @@ public final class ShardLoads {
         int shard = model.isUnsplit() ? wish.shard() : file.index();
         NodeId node = wish.node();
         var load = new Command.LoadShard(
-                shard, model.name(), wish.layers(), file.piecesRoot(), model.fileSize(file), finder.linkForNodes());
+                shard,
+                model.name(),
+                wish.layers(),
+                file.piecesRoot(),
+                model.fileSize(file),
+                finder.linkForNodes(),
+                wish.urgency());
         bus.tell(
                 Addresses.MILESTONE,
                 new Local.Reached(
