@@ -2,14 +2,21 @@ package shoal.verticles.inferencestage;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
+import java.util.ArrayList;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.wire.Urgency;
+import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
 import shoal.verticles.driver.Pulse;
 
 /**
  * Has the open stages measured for some milliseconds now and then, while nothing else computes: every two seconds at first, then less
  * often, and after the first few never more than a hundredth of the time, and only while a coordinator asks for the figures. In between,
- * weights that were fetched settle in large pages, and new groups warm up. One event loop.
+ * weights that were fetched settle in large pages, and new groups warm up. It also tells the machine whether answers run here.
+ * One event loop.
  */
 final class IdleSlices {
     private static final Logger LOG = LoggerFactory.getLogger(IdleSlices.class);
@@ -17,6 +24,9 @@ final class IdleSlices {
 
     /** So long after work ended there may be more of it. */
     private static final long QUIET_NANOS = 400_000_000;
+
+    /** A client's next request, or the next turn of this stage, mostly comes within this time. */
+    private static final long ANSWERING_NANOS = 1_500_000_000;
 
     private static final long FIRST_PAUSE_NANOS = 2_000_000_000L;
     private static final long LAST_PAUSE_NANOS = 10_000_000_000L;
@@ -30,21 +40,29 @@ final class IdleSlices {
 
     private final ComputeThread compute;
     private final StageHost host;
-    private final Runnable busy;
+    private final CommandBus bus;
+    private final List<Runnable> putOff = new ArrayList<>();
     private final Pulse pulse;
     private int working;
+    private boolean idling; // Whether a task of this class is on the computing thread.
+    private boolean hasAnswered;
+    private boolean answersHere;
+    private boolean answersAnywhere;
     private int taken;
     private long workedNanos;
     private long nextNanos;
 
-    /** @param busy is called when work begins after a pause */
-    IdleSlices(Vertx vertx, ComputeThread compute, StageHost host, Runnable busy) {
-        this.busy = busy;
+    IdleSlices(Vertx vertx, ComputeThread compute, StageHost host, CommandBus bus) {
+        this.bus = bus;
         this.compute = compute;
         this.host = host;
         workedNanos = System.nanoTime();
         nextNanos = workedNanos;
         pulse = new Pulse(vertx, LOOK_MILLIS, LAST_PAUSE_NANOS / 1_000_000, this::look);
+        bus.listen(Addresses.UNDER_WAY, work -> {
+            answersAnywhere = work.contains(Urgency.NOW);
+            pulse.wake();
+        });
     }
 
     /** Other stages are open than before: what they give is looked at soon. */
@@ -57,9 +75,25 @@ final class IdleSlices {
     /** Work waits for the computing thread. */
     void workBegins() {
         if (working++ == 0 && System.nanoTime() - workedNanos > QUIET_NANOS) {
-            busy.run();
+            bus.tell(Addresses.BUSY, new Local.Busy());
+        }
+        if (!answersHere) {
+            answersHere = true;
+            hasAnswered = true;
+            bus.tell(Addresses.ANSWERING, true);
             pulse.wake();
         }
+    }
+
+    /** Whether an answer may need the computing thread at any moment. A stage's turn can be many seconds away while others read a prompt. */
+    boolean isNeededForAnswers() {
+        return answersHere || answersAnywhere && hasAnswered && !host.isIdle();
+    }
+
+    /** Runs it once no answer needs the computing thread. */
+    void afterAnswers(Runnable task) {
+        putOff.add(task);
+        pulse.wake();
     }
 
     void workEnds() {
@@ -71,7 +105,21 @@ final class IdleSlices {
     /** Returns whether there is or may soon be something to do. */
     private boolean look() {
         long now = System.nanoTime();
-        if (working > 0 || now - workedNanos < QUIET_NANOS || now - host.helpedNanos() < QUIET_NANOS) {
+        if (answersHere && working == 0 && now - workedNanos > ANSWERING_NANOS) {
+            answersHere = false;
+            bus.tell(Addresses.ANSWERING, false);
+        }
+        if (working > 0 || idling || now - workedNanos < QUIET_NANOS || now - host.helpedNanos() < QUIET_NANOS) {
+            return true;
+        }
+        if (isNeededForAnswers()) {
+            if (host.withColdGroup() != null) { // Its next answer would pay for the cold code.
+                idle(host::warmGroup).onSuccess(_ -> look());
+            }
+            return true;
+        }
+        if (!putOff.isEmpty()) {
+            putOff.removeFirst().run();
             return true;
         }
         if (!host.hasStages()) {
@@ -95,12 +143,12 @@ final class IdleSlices {
 
     /** Does a little on the computing thread; that is no work that more of is likely to follow. */
     private Future<?> idle(Runnable task) {
-        working++;
+        idling = true;
         return compute.run(() -> {
                     task.run();
                     return null;
                 })
                 .onFailure(failure -> LOG.debug("what is done when nothing else is failed: {}", failure.toString()))
-                .onComplete(_ -> working--);
+                .onComplete(_ -> idling = false);
     }
 }

@@ -125,7 +125,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         compute = new ComputeThread(vertx);
-        slices = new IdleSlices(vertx, compute, host, () -> bus.tell(Addresses.BUSY, new Local.Busy()));
+        slices = new IdleSlices(vertx, compute, host, bus);
         Future<Thread> computing = compute.run(Thread::currentThread);
         reports = new WorkReports(
                 vertx,
@@ -156,7 +156,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         var probe = new SpeedProbe(host);
         bus.answerLocally(
                 Addresses.PROBE_SPEED, type -> compute.run(() -> probe.bytesPerSecond(GgmlType.valueOf(type))));
-        var standBy = new StandBy(endpoint, host, compute);
+        var standBy = new StandBy(endpoint, host, compute, slices);
         bus.answerLocally(Addresses.STAND_BY, standBy::ready);
         var witnesses = new TranscriptService(endpoint, profile, host, compute);
         bus.answerLocally(

@@ -23,7 +23,7 @@ public final class SpeedProbe {
     /** In a process that has not computed yet, the JIT compilers take a core for the first second or two. */
     private static final int COLD_ROUNDS = 5;
 
-    /** Other members may ask, and answers wait meanwhile. So a figure is used for this long. */
+    /** Other members may ask, and answers wait meanwhile. So a figure is used for this long, and until the node is idle. */
     private static final long VALID_NANOS = 600_000_000_000L;
 
     private final StageHost host;
@@ -38,7 +38,7 @@ public final class SpeedProbe {
     /** The bytes of weights that one answer passes in a second. Other load only lowers that, so the best figure stays. */
     public long bytesPerSecond(GgmlType type) {
         Measured last = known.get(type);
-        if (last == null || System.nanoTime() - last.atNanos > VALID_NANOS) {
+        if (last == null || System.nanoTime() - last.atNanos > VALID_NANOS && host.isIdle()) {
             last = new Measured(Math.max(measure(type), last == null ? 1 : last.bytesPerSecond), System.nanoTime());
             known.put(type, last);
         }

@@ -26,8 +26,8 @@ import shoal.verticles.peer.Peers;
 
 /**
  * Makes a spare ready to take over at once: runs throw-away tokens through its layers, so that their weights are in memory and the
- * code is compiled, and opens connections to its future neighbours. Between two tokens, whatever else the node computes goes
- * first.
+ * code is compiled, and opens connections to its future neighbours. On a node that computes answers, the tokens wait until these
+ * are done; the spare can take over meanwhile, only more slowly.
  */
 final class StandBy {
     private static final Logger LOG = LoggerFactory.getLogger(StandBy.class);
@@ -45,9 +45,11 @@ final class StandBy {
     private final Peers endpoint;
     private final StageHost host;
     private final ComputeThread compute;
+    private final IdleSlices slices;
     private final Set<Stage> warmed = Collections.newSetFromMap(new WeakHashMap<>());
 
-    StandBy(Peers endpoint, StageHost host, ComputeThread compute) {
+    StandBy(Peers endpoint, StageHost host, ComputeThread compute, IdleSlices slices) {
+        this.slices = slices;
         this.endpoint = endpoint;
         this.host = host;
         this.compute = compute;
@@ -66,15 +68,30 @@ final class StandBy {
                         .onFailure(failure -> LOG.debug("stands by without a neighbour: {}", failure.getMessage())));
             }
         }
-        doing.add(warm(stage, wish).onFailure(failure -> LOG.warn("layers {}: {}", wish.layers(), failure.toString())));
+        if (warmed.add(stage)) { // What is compiled stays so.
+            doing.add(warm(wish));
+        }
         return Future.join(doing).transform(_ -> Future.succeededFuture(new Result.StandsBy(wish.shardId())));
     }
 
-    /** Once for each stage: what is compiled stays so. */
-    private Future<Void> warm(Stage stage, Command.StandBy wish) {
-        if (!warmed.add(stage)) {
-            return Future.succeededFuture();
+    /** Completes when the layers are warm, or that is put off. */
+    private Future<Void> warm(Command.StandBy wish) {
+        Stage stage = host.findOpen(wish.infoHash(), wish.layers());
+        return stage == null || putOff(wish)
+                ? Future.succeededFuture()
+                : warm(stage, wish).onFailure(failure -> LOG.warn("layers {}: {}", wish.layers(), failure.toString()));
+    }
+
+    /** Returns whether answers go first. The warm-up begins anew after them. */
+    private boolean putOff(Command.StandBy wish) {
+        boolean isNeeded = slices.isNeededForAnswers();
+        if (isNeeded) {
+            slices.afterAnswers(() -> warm(wish));
         }
+        return isNeeded;
+    }
+
+    private Future<Void> warm(Stage stage, Command.StandBy wish) {
         if (stage.pooling() != null) { // An encoder samples nothing, and cannot continue a sequence.
             return compute.run(() -> StageSpeed.tokenNanos(stage)).mapEmpty();
         }
@@ -102,7 +119,8 @@ final class StandBy {
         Stage stage = runs.stage();
         if (position + 1 >= Math.min(MAX_TOKENS, stage.contextLength())
                 || spentNanos >= ENOUGH_NANOS
-                || host.find(wish.infoHash(), wish.layers()) != stage) {
+                || host.find(wish.infoHash(), wish.layers()) != stage
+                || putOff(wish)) {
             return Future.succeededFuture();
         }
         int count = position == 0 ? Math.min(CHUNK, stage.contextLength()) : 1;
