@@ -33,6 +33,7 @@ import shoal.verticles.peer.Peers;
 import shoal.verticles.peer.RoundTrips;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.store.StoredLayers;
 
 /** The door for envelopes: checks them once, answers or forwards them, and turns every failure into an error reply. */
 public final class CommandVerticle extends VerticleBase {
@@ -43,6 +44,7 @@ public final class CommandVerticle extends VerticleBase {
     private final Profile profile;
     private final Role role;
     private final ShardStore store;
+    private final StoredLayers storedLayers;
     private final Machine machine;
     private final String software;
 
@@ -74,6 +76,7 @@ public final class CommandVerticle extends VerticleBase {
         this.profile = profile;
         this.role = role;
         this.store = store;
+        storedLayers = new StoredLayers(store);
         this.machine = machine;
         this.software = software;
     }
@@ -211,6 +214,7 @@ public final class CommandVerticle extends VerticleBase {
                 machine.name(),
                 links,
                 machine.paging().get(),
-                machine.onBattery().getAsBoolean());
+                machine.onBattery().getAsBoolean(),
+                storedLayers.all());
     }
 }

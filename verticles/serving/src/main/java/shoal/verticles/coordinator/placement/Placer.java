@@ -510,7 +510,7 @@ public final class Placer {
             boolean loaded = node.loaded().stream()
                     .anyMatch(has -> has.piecesRoot().equals(shard.piecesRoot())
                             && has.layers().contains(layers));
-            if (loaded || node.onDisk().contains(shard.piecesRoot())) {
+            if (loaded || node.hasOnDisk(shard.piecesRoot(), layers)) {
                 held.add(part);
             }
         }
