@@ -19,7 +19,7 @@ import shoal.verticles.membership.ModelBook;
 import shoal.verticles.membership.SwarmModel;
 
 /** Carries out clients' orders. Each begins and ends with a survey, so it sees what others changed, and they see its result. It blocks. */
-record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keeper) {
+record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keeper, Deliveries deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 
     void carryOut(ModelOrder order) throws IOException {
@@ -53,6 +53,7 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
                     && !named.withheld()) {
                 host.book().models().put(named.pulledAt(host.book().models().stampFor(named.name())));
             }
+            deliver(listed.name(), before, order);
             return;
         }
         boolean isComing = standing(name.shown(), before)
@@ -66,7 +67,7 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
         }
         Pull own = isComing ? null : pulls.begin(name, gossip);
         var step = new ModelOrder.Step(Pull.BEGINNING, 0, 0);
-        while (order.progress().test(step)) {
+        while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
             LockSupport.parkNanos(FOLLOW_NANOS);
             if (own != null && (own.isRunning() || own.report().failed())) {
                 DiskReport.Pull report = own.report();
@@ -78,17 +79,28 @@ record ModelChanges(Host host, ModelGossip gossip, Pulls pulls, DiskKeeper keepe
                     continue;
                 }
             }
-            Survey.Standing now = standing(name.shown(), gossip.survey())
+            Survey survey = gossip.survey();
+            Survey.Standing now = standing(name.shown(), survey)
                     .orElseThrow(() -> new CommandException("the pull of " + name.shown()
                             + " has ended: the model was removed, or another member could not get it. Pull it again."));
             switch (now.state()) {
                 case READY -> {
+                    deliver(name.shown(), survey, order);
                     return;
                 }
                 case PULLING -> step = new ModelOrder.Step(now.reason(), now.completed(), now.total());
                 case INCOMPLETE, FAILED -> throw new CommandException(name.shown() + ": " + now.reason());
             }
         }
+    }
+
+    private void deliver(String name, Survey survey, ModelOrder.Pull order) {
+        survey.list()
+                .find(name)
+                .map(ModelEntry::files)
+                .ifPresent(files -> deliveries.deliver(files, survey, step -> {
+                    boolean _ = order.progress().test(step); // The layers are sent without a client too.
+                }));
     }
 
     /** That of its pull while one runs, and else that of its files. */

@@ -13,7 +13,10 @@ import shoal.codec.base.Backoff;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.models.Delivery;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -65,7 +68,14 @@ public final class ModelsVerticle extends VerticleBase {
     }
 
     private void listen(ModelGossip gossip) {
-        var changes = new ModelChanges(host, gossip, pulls, keeper);
+        var deliveries = new Deliveries(host, peers);
+        peers.onStream(
+                StreamKind.MODELS,
+                Frame.Delivery.class::isInstance,
+                stream -> stream.onFrame(frame -> onThread(() -> deliveries.answer(stream.peer(), Delivery.of(frame)))
+                        .onSuccess(answer -> stream.send(answer.toFrame()).onSuccess(_ -> stream.end()))
+                        .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), Host.reason(failure)))));
+        var changes = new ModelChanges(host, gossip, pulls, keeper, deliveries);
         bus.answerLocally(
                 Addresses.CHANGE_MODELS,
                 order -> onThread(() -> {
