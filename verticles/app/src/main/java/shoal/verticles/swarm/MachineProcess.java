@@ -70,9 +70,11 @@ final class MachineProcess implements AutoCloseable {
                 book,
                 started -> {
                     if (book.right().includes(Right.ASK)) {
-                        started.running()
-                                .deploy(new ResidencyVerticle(
-                                        started, book, (model, task) -> coordination(model, task, coordinatorKeys)));
+                        ResidencyVerticle.Coordinations coordinations =
+                                (model, task) -> coordination(model, task, coordinatorKeys);
+                        RoleProcess.Running node = started.running();
+                        node.deploy(new ResidencyVerticle(started, book, coordinations));
+                        node.deploy(new ForecastVerticle(node.peers(), node.bus(), book, coordinations));
                     }
                 },
                 listener.andThen(this::follow));

@@ -137,6 +137,19 @@ final class PullIT {
     }
 
     @Test
+    void theFirstRequestFindsTheLayersThatAPullHasBrought() throws Exception {
+        hub.files.put("tales.gguf", variant(1));
+        String memory = "compute.memoryBytes=5500000";
+        var desk = start("desk", "up", "--set", memory);
+        var laptop = start("laptop", "join", code(desk), "--no-standby", "--set", memory);
+        expect(200, "\"success\"", laptop, "pull", "{'model':'@'}");
+        long brought = disk(desk, NAME, "desk").path("bytes").asLong(0);
+        assertTrue(brought > 1_000_000 && brought < Files.size(Program.MODEL), list(desk)::toString);
+        assertTellsAStory(desk, "@");
+        assertEquals(brought, disk(desk, NAME, "desk").path("bytes").asLong());
+    }
+
+    @Test
     void threeSmallDisksHoldOneModel() throws Exception {
         publishAsSet();
         hub.files.put("large.gguf", Files.readAllBytes(Program.MODEL.resolveSibling("stories-moe-q4_0.gguf")));
