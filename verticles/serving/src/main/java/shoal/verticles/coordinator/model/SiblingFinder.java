@@ -18,6 +18,7 @@ import shoal.bridge.model.Presence;
 import shoal.codec.base.Hash256;
 import shoal.codec.draft.SiblingSize;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.Addresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
@@ -111,7 +112,8 @@ public final class SiblingFinder {
     private Future<Path> fetch(Frame.FileEntry file, Local.Part part) {
         return bus.ask(
                         Addresses.FETCH,
-                        new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null))
+                        new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
+                                .as(Urgency.SPEEDUP))
                 .map(fetched -> fetched.path());
     }
 }
