@@ -68,7 +68,7 @@ public final class Balance {
     /** A batch's time together, and the time that the leader would have taken. */
     private record Judged(double nanos, double aloneNanos) {}
 
-    /** @param forced whether helpers stay even if the leader alone is faster */
+    /** @param forced whether helpers take part in every batch, however slow they are */
     public Balance(Deal deal, Tempo tempo, boolean forced) {
         this.deal = deal;
         this.tempo = tempo;
@@ -159,8 +159,9 @@ public final class Balance {
             if (division.takesPart(rank)) {
                 Deal.Share share = deal.share(rank);
                 shares[rank] += tempo.step() * (Deal.WHOLE * rates[rank] / all - shares[rank]);
-                shares[rank] = Math.min(shares[rank], share.held());
-                if (shares[rank] < LEAST_OF_PLANNED * share.planned()) {
+                double least = LEAST_OF_PLANNED * share.planned();
+                shares[rank] = Math.clamp(shares[rank], forced ? least : 0, share.held());
+                if (shares[rank] < least) {
                     rest(rank, nowNanos);
                 }
             }

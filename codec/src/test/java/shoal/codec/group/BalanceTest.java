@@ -146,4 +146,18 @@ class BalanceTest {
         double millis = generate(3000);
         assertTrue(millis < 400, millis + " ms");
     }
+
+    /** A tiny stage's time is overhead, which no share changes. So the slower member's share shrinks with every batch. */
+    @Test
+    void aForcedGroupKeepsAHelperWhoseTimeDoesNotFollowItsShare() {
+        for (Balance.Tempo tempo : List.of(Balance.Tempo.DECODING, Balance.Tempo.PREFILL)) {
+            balance = new Balance(Deal.even(2), tempo, true);
+            for (int batch = 0; batch < 200; batch++) {
+                division = balance.divide(now);
+                assertTrue(division.takesPart(1), "batch " + batch);
+                balance.together(
+                        new Balance.Sample(division, List.of(MILLI, 2 * MILLI), 2 * MILLI, 2 * MILLI, 1), false, now);
+            }
+        }
+    }
 }

@@ -3,10 +3,10 @@ package shoal.bridge.kernel.host;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -48,11 +48,14 @@ public final class GroupLeader implements AutoCloseable {
     private final Balance decoding;
     private final Balance prefill;
     private final Outbox outbox = new Outbox();
-    private final AtomicLongArray tokens;
     private final RecentTimes tokenTimes = new RecentTimes(32);
     private final RecentTimes exchangeTimes = new RecentTimes(4096);
     private volatile @Nullable Team team;
     private volatile Division latest;
+
+    /** By rank. It is replaced once for each batch, so no reader sees a batch counted for some members only. */
+    private volatile List<Long> tokens;
+
     private volatile double gain;
 
     /** Only the computing thread writes these two. */
@@ -79,7 +82,7 @@ public final class GroupLeader implements AutoCloseable {
                         null));
         decoding = new Balance(deal, Balance.Tempo.DECODING, forced);
         prefill = new Balance(deal, Balance.Tempo.PREFILL, forced);
-        tokens = new AtomicLongArray(deal.members());
+        tokens = Collections.nCopies(deal.members(), 0L);
         latest = Division.alone(deal);
     }
 
@@ -183,7 +186,7 @@ public final class GroupLeader implements AutoCloseable {
         Division now = latest;
         return new GroupFigures(
                 IntStream.range(0, deal.members()).mapToObj(now::share).toList(),
-                IntStream.range(0, deal.members()).mapToObj(tokens::get).toList(),
+                tokens,
                 tokenTimes.median(),
                 exchangeTimes.median(),
                 exchanges,
@@ -217,10 +220,19 @@ public final class GroupLeader implements AutoCloseable {
                 batchesTogether = batchesTogether + 1;
                 balance.together(sample, isCold(), System.nanoTime());
                 gain = decoding.gain();
+            } else {
+                division = Division.alone(deal);
             }
         }
-        tokens.addAndGet(0, count);
+        count(division, count);
         ledNanos = ledNanos + System.nanoTime() - begun;
+    }
+
+    private void count(Division computed, int more) {
+        List<Long> before = tokens;
+        tokens = IntStream.range(0, deal.members())
+                .mapToObj(rank -> before.get(rank) + (computed.takesPart(rank) ? more : 0))
+                .toList();
     }
 
     /** Brings the helpers' caches up to date, and starts the batch on those that are ready. Returns its division. */
@@ -315,7 +327,6 @@ public final class GroupLeader implements AutoCloseable {
             }
             nanos.add(end.getLong());
             mirror.computed(batch.slices());
-            tokens.addAndGet(rank, batch.tokenCount());
         }
         return nanos;
     }
