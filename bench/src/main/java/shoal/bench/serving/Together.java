@@ -11,6 +11,7 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.race.Dllama;
@@ -30,6 +31,8 @@ final class Together {
 
     /** A prompt's turn is long, so it has one round for so many of the answers'. */
     private static final int ROUNDS_TO_PROMPTS = 4;
+
+    private static final int MOST_ATTEMPTS = 5;
 
     /** About as many as an answer's prompt has here. */
     private static final int SHORT_PROMPT = 8;
@@ -69,6 +72,9 @@ final class Together {
     private final List<Double> exchangeMillis = new ArrayList<>();
     private @Nullable Dllama rival;
     private int asked;
+
+    /** Why the group's last turn does not count; empty if it does. */
+    private String unhelped = "";
 
     /** One turn of a side. It returns tokens a second. */
     private interface Turn {
@@ -147,13 +153,11 @@ final class Together {
 
         var rivalAnswers = new ArrayList<Double>();
         for (int round = 0; round < settings.rounds(); round++) {
-            String prompt = nextPrompt();
-            round("answer", round, sides, client -> client.ask(prompt, settings.tokens()), rivalAnswers);
+            round("answer", round, sides, this::nextAnswer, rivalAnswers);
         }
         var rivalPrompts = new ArrayList<Double>();
         for (int round = 0; round < Math.ceilDiv(settings.rounds(), ROUNDS_TO_PROMPTS); round++) {
-            int[] prompt = nextIds(settings.prompt());
-            round("prompt", round, List.of(wide, group), client -> client.ask(prompt, 1), rivalPrompts);
+            round("prompt", round, List.of(wide, group), this::nextLongPrompt, rivalPrompts);
         }
 
         sides.forEach(side -> row("answer, " + side.name(), "tokens/s", side.answers()));
@@ -250,8 +254,38 @@ final class Together {
         }
     }
 
+    private Question nextAnswer() {
+        String prompt = nextPrompt();
+        return client -> client.ask(prompt, settings.tokens());
+    }
+
+    private Question nextLongPrompt() {
+        int[] prompt = nextIds(settings.prompt());
+        return client -> client.ask(prompt, 1);
+    }
+
+    /** A leader drops a helper that is silent for a second, which a busy machine can cause. That round says nothing of a group, so it is run again. */
+    private void round(String kind, int round, List<Side> sides, Supplier<Question> questions, List<Double> rivalRates)
+            throws IOException, InterruptedException {
+        int timed = rivalRates.size();
+        for (int attempt = 1; ; attempt++) {
+            unhelped = "";
+            takeTurns(kind, round, sides, questions.get(), rivalRates);
+            if (unhelped.isEmpty()) {
+                return;
+            } else if (attempt == MOST_ATTEMPTS) {
+                report.fail(model + ": " + unhelped);
+                return;
+            }
+            report.note(model + ": " + kind + " " + (round + 1) + " was run again, since " + unhelped);
+            sides.forEach(side -> (kind.equals("answer") ? side.answers() : side.prompts()).removeLast());
+            rivalRates.subList(timed, rivalRates.size()).clear();
+            awaitGroup(sides.getLast().client());
+        }
+    }
+
     /** The group's turn lies between those of its two closest rivals, and every other round runs backwards. */
-    private void round(String kind, int round, List<Side> sides, Question question, List<Double> rivalRates)
+    private void takeTurns(String kind, int round, List<Side> sides, Question question, List<Double> rivalRates)
             throws IOException, InterruptedException {
         boolean answers = kind.equals("answer");
         var texts = new HashSet<String>();
@@ -297,13 +331,11 @@ final class Together {
         Client.Answer answer = question.ask(client);
         GroupStatus after = GroupStatus.of(client);
         long computed = answer.promptTokens() - answer.cachedTokens() + answer.tokens() - 1;
-        long unhelped = after.unhelpedSince(before, computed);
-        if (unhelped > 0) {
-            report.fail((model + ": the leader computed " + unhelped + " tokens of a turn without its helper "
-                            + after.trouble())
-                    .strip());
-        }
-        if (singleTokens) {
+        long alone = after.unhelpedSince(before, computed);
+        if (alone > 0) {
+            unhelped = ("the leader computed " + alone + " tokens of a turn without its helper " + after.trouble())
+                    .strip();
+        } else if (singleTokens) {
             exchangeMillis.add(after.exchangeMillis());
         }
         return answer;

@@ -14,7 +14,7 @@ import picocli.CommandLine;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** A group's members poll for each other, so this needs idle cores: .ci/suite.sh runs it last, with nothing beside it. */
+/** Runs the bench tiny. Its verdict is on tokens and on who computed them, and not on times. */
 class GroupBenchIT {
     @TempDir
     Path folder;
