@@ -28,6 +28,8 @@ public enum Feature {
     TRACES(null),
     /** The sender knows {@link StreamKind#GROUP}; it may still refuse such streams. */
     GROUPS(null),
+    /** The sender measures a link's rate for a group, and leads a group for answers or prompts alone. */
+    GROUP_RATES(null),
     /** The sender applies the {@link ModelPreset}s of its roster when it coordinates. */
     PRESETS(null),
     /** The sender is a machine that takes {@link StreamKind#MODELS} once it has started. */

@@ -338,7 +338,7 @@ final class Greeting {
             features.addAll(List.of(Feature.PRESETS, Feature.AUDIT));
         }
         if (settings.role() == Role.NODE) {
-            features.addAll(List.of(Feature.AUDIT, Feature.GROUPS));
+            features.addAll(List.of(Feature.AUDIT, Feature.GROUPS, Feature.GROUP_RATES));
         }
         if (!endpoint.wantsBus()) {
             features.add(Feature.NO_BUS);
